@@ -6,7 +6,10 @@
 export GOTOOLCHAIN=go1.23.10
 # Not every module is in the checksum database (staging modules of Kubernetes, for one).
 export GONOSUMDB='k8s.io/*,sigs.k8s.io/*,go.etcd.io/*,github.com/*'
-export CGO_ENABLED=0 GOFLAGS='-buildvcs=false -mod=mod' GOOS=linux GOARCH=amd64 GOWORK=off
+export CGO_ENABLED=0 GOOS=linux GOARCH=amd64 GOWORK=off
+# Most of the time of a first test run is spent in Go's compiler. It's faster without debug information, inlining and frequent
+# garbage collection.
+export GOFLAGS="-buildvcs=false -mod=mod '-gcflags=all=-dwarf=false -l' -gcflags=std=-dwarf=false" GOGC=400
 # In the lab's cache, so that an interrupted build goes on where it was.
 export GOCACHE=$LAB_CACHE/go-build
 

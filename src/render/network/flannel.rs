@@ -11,7 +11,7 @@ use crate::model::cluster::ClusterSpec;
 use crate::model::net::Family;
 
 const REPOSITORY: &str = "docker.io/flannel/flannel";
-const VERSION: &str = "v0.25.7";
+const VERSION: &str = "v0.28.11";
 pub const CNI_IMAGE: &str = "docker.io/flannel/flannel-cni-plugin:v1.5.1-flannel2";
 
 const NAME: &str = "kube-flannel";

@@ -3,7 +3,7 @@
 . "$(dirname "$0")/image.sh"
 
 etcd_image 3.5.21
-image flannel/flannel:v0.25.7 "${network[@]}" --entrypoint /opt/bin/flanneld "$ASSET_TOOLS/flanneld=/opt/bin/flanneld"
+image flannel/flannel:v0.28.11 "${network[@]}" --entrypoint /opt/bin/flanneld "$ASSET_TOOLS/flanneld=/opt/bin/flanneld"
 image flannel/flannel-cni-plugin:v1.5.1-flannel2 --base "$base" --base "$ASSET_LAYERS/busybox" "$ASSET_TOOLS/flannel=/flannel"
 # The same program with two tags, because tests only check that another version is rolled out.
 for version in v2.1.0 v2.1.0-lab; do

@@ -11,5 +11,5 @@ build kube-router github.com/cloudnativelabs/kube-router/v2@v2.1.0 ./cmd/kube-ro
 build flannel github.com/containernetworking/plugins@v0.9.1 ./plugins/meta/flannel
 # Its udp backend is C: linked statically, so that it runs in any image.
 export CGO_ENABLED=1 GOFLAGS="$GOFLAGS -tags=netgo,osusergo"
-without=tencentvpc at=main.go build flanneld github.com/flannel-io/flannel@v0.25.7 . \
-  "-linkmode=external -extldflags=-static -X github.com/flannel-io/flannel/pkg/version.Version=v0.25.7"
+without=tencentvpc at=main.go build flanneld github.com/flannel-io/flannel@v0.28.11 . \
+  "-linkmode=external -extldflags=-static -X github.com/flannel-io/flannel/pkg/version.Version=v0.28.11"

@@ -114,7 +114,7 @@ for release in "${built[@]}"; do
   check_image "coredns/coredns:v$coredns" /coredns -version
 done
 check_etcd 3.5.21
-check_image flannel/flannel:v0.25.7 /opt/bin/flanneld --version
+check_image flannel/flannel:v0.28.11 /opt/bin/flanneld --version
 check_image flannel/flannel-cni-plugin:v1.5.1-flannel2 cp /flannel /tmp/flannel
 for v in v2.1.0 v2.1.0-lab; do check_image "cloudnativelabs/kube-router:$v" /usr/local/bin/kube-router --version; done
 case $all_images in
@@ -125,7 +125,7 @@ case $all_images in
 esac
 check_image e2e-test-images/agnhost:2.47 /agnhost --version
 check_image e2e-test-images/busybox:1.36.1-1 sh -c 'busybox --list | while read a; do command -v "$a" > /dev/null || { echo "no $a"; exit 1; }; done'
-for image in kube-proxy:v1.30.14 flannel/flannel:v0.25.7 cloudnativelabs/kube-router:v2.1.0; do
+for image in kube-proxy:v1.30.14 flannel/flannel:v0.28.11 cloudnativelabs/kube-router:v2.1.0; do
   check_image "$image" sh -c 'iptables --version && iptables-restore --version && ip6tables --version && ipset --version && conntrack --version && ip -V'
 done
 check_image e2e-test-images/agnhost:2.47 sh -c 'curl --version && echo a | hexdump && wget -T 5 --help && nc -h 2>&1 | grep -i openbsd'

@@ -53,7 +53,8 @@ impl<'a> Prober<'a> {
 
     /// Stops the prober and returns the results per series.
     pub fn end(self) -> Vec<Probes> {
-        self.lab.ssh(self.node, "touch /tmp/probe-stop; sleep 6").success();
+        let stop = "touch /tmp/probe-stop; while systemctl -q is-active 'probe-*'; do sleep 0.2; done";
+        self.lab.ssh(self.node, stop).success();
         self.names.iter().map(|name| self.probes(name)).collect()
     }
 

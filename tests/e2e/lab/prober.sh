@@ -8,20 +8,24 @@
 name=$1 url=$2
 asked=0 again=0 failed=0
 : > "/tmp/probe-$name.log"
-count() { echo "asked $asked retried $again failed $failed" > "/tmp/probe-$name.new" && mv "/tmp/probe-$name.new" "/tmp/probe-$name"; }
+count() { echo "asked $asked retried $again failed $failed" > "/tmp/probe-$name"; }
 note() { echo "$(date +%T.%3N) $*" >> "/tmp/probe-$name.log"; }
 servers() {
   echo 'show servers state api-servers' | socat -t 1 - UNIX-CONNECT:/run/kube-endpoint/admin.sock 2> /dev/null |
     awk '$1 ~ /^[0-9]+$/ && NF > 6 { printf " %s=%s/%s", $4, $6, $7 }'
 }
 ask() { curl -q -sSk --noproxy '*' --max-time 3 -o /dev/null -w '%{http_code} %{time_total}' "$url" 2>&1; }
+series() {
+  stdbuf -oL curl -q -sk --http1.1 --noproxy '*' --max-time 3 --rate 10/s -o /dev/null "$@" \
+    -w '%{http_code} %{num_connects} %{time_total} %{errormsg}\n' "$url?probe=[1-50]"
+}
 
 # On a persistent connection, the next request is the retry. It uses the same connection (0 new ones) if the API server itself
 # has answered with an error.
 if [ "${3-}" = kept ]; then
   before=ok
   while [ ! -e /tmp/probe-stop ]; do
-    stdbuf -oL curl -q -sk --http1.1 --noproxy '*' --max-time 3 --rate 10/s -o /dev/null -w '%{http_code} %{num_connects} %{time_total} %{errormsg}\n' "$url?probe=[1-50]"
+    series
   done | while read -r response; do
     asked=$((asked + 1))
     case $response in
@@ -35,26 +39,19 @@ if [ "${3-}" = kept ]; then
   exit
 fi
 
+# One process for each request would take a large part of the lab's CPUs. A series ends at its first failure.
 while [ ! -e /tmp/probe-stop ]; do
-  begun=$(date +%s%3N)
-  asked=$((asked + 1))
-  response=$(ask)
-  case $response in
-    200*) ;;
-    *)
-      again=$((again + 1))
-      note "retried: $response"
-      response=$(ask)
-      case $response in
-        200*) ;;
-        *)
-          failed=$((failed + 1))
-          note "failed: $response$(servers)"
-          ;;
-      esac
-      ;;
-  esac
+  series --fail --fail-early --no-sessionid --header 'Connection: close' > "/tmp/probe-$name.series"
+  while read -r response; do
+    asked=$((asked + 1))
+    case $response in 200*) continue ;; esac
+    retry=$(ask)
+    again=$((again + 1))
+    note "retried: $response"
+    case $retry in 200*) continue ;; esac
+    failed=$((failed + 1))
+    note "failed: $retry$(servers)"
+    sleep 0.1
+  done < "/tmp/probe-$name.series"
   count
-  left=$((begun + 100 - $(date +%s%3N)))
-  if [ "$left" -gt 0 ]; then sleep "0.$(printf %03d "$left")"; fi
 done

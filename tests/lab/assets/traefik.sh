@@ -28,6 +28,8 @@ GO
   # ... and a fork for passwords. The original only can't tell browsers that a nonce has expired.
   go mod edit -replace github.com/abbot/go-http-auth=github.com/abbot/go-http-auth@v0.4.1-0.20220112235402-e1cee1c72f2f
   sed -i 's/RequireAuthStale/RequireAuth/' pkg/middlewares/auth/digest_auth.go
+  # The clients of DNS providers would be most of the work. Certificates come from cert-manager.
+  sed -i -e '\#/providers/dns"#d' -e 's/dns.NewDNSChallengeProviderByName(.*/nil, errors.ErrUnsupported/' pkg/provider/acme/provider.go
   go_install "-X github.com/traefik/traefik/v3/pkg/version.Version=$1" ./cmd/traefik
 )
 . "$(dirname "$0")/image.sh"

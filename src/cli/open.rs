@@ -14,8 +14,8 @@ use crate::{
     inventory::manifests,
     model::{
         access::SudoMode,
+        ca::CaFile,
         cluster::{ClusterSpec, NodeSpec},
-        oidc::OidcSpec,
         secret::Secret,
     },
     playbook::{self, Playbook},
@@ -99,11 +99,11 @@ fn skip_checks(playbook: &mut Playbook, names: &[String]) -> Result<(), Error> {
     Ok(())
 }
 
-/// The file for API servers contains the CA certificates of the identity provider. Without them, users couldn't log in.
+/// The policies of API servers contain these CA certificates. Without them, users would be locked out.
 fn require_ca(spec: &ClusterSpec) -> Result<(), Error> {
-    let Some(OidcSpec { ca: Some(path), ca_pem: None, .. }) = &spec.oidc else { return Ok(()) };
-    let error = Error::new(format!("read the identity provider's CA certificates from {}", path.display()))
-        .hint("`ca` in [oidc] must name a file with certificates in PEM format, without keys")
+    let Some((table, CaFile { path, .. })) = spec.ca_files().find(|(_, ca)| ca.pem.is_none()) else { return Ok(()) };
+    let error = Error::new(format!("read the CA certificates from {}", path.display()))
+        .hint(format!("`ca` in [{table}] must name a file with certificates in PEM format, without keys"))
         .exit(ExitStatus::Usage);
     Err(match fs::read(path) {
         Ok(_) => error,

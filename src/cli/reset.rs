@@ -46,8 +46,8 @@ pub struct Reset {
 impl Reset {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
         let mut spec = self.machines.inventory.spec()?;
-        // Only API servers need the file with its CA certificates, which may be gone.
-        spec.oidc = None;
+        // Only API servers need their CA files, which may be gone.
+        (spec.oidc, spec.authorization) = (None, None);
         let means = open::means(&spec, &self.machines)?;
         let mut desired = means.desired(spec);
         for steps in desired.steps.values_mut() {

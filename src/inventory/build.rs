@@ -2,10 +2,14 @@
 
 mod ssh;
 
+use std::path::PathBuf;
+
 use self::ssh::Logins;
 use super::{credentials, raw};
 use crate::diag::toml::{At, Document};
+use crate::model::authorization::AuthorizationSpec;
 use crate::model::backup::Schedule;
+use crate::model::ca::CaFile;
 use crate::model::cluster::{
     API_SERVER_PORT, BackupSpec, ClusterSpec, Endpoint, EndpointKind, FirewallSpec, NetworkSpec, NodeSpec, Overrides,
     RepositorySpec, RuntimeSpec, TimeSpec,
@@ -78,6 +82,13 @@ pub fn cluster(document: &Document<'_>, raw: raw::Inventory) -> Option<ClusterSp
         Some(given) => Some(oidc(given)?),
         None => None,
     };
+    if let Some(given) = raw.authorization {
+        spec.authorization = Some(AuthorizationSpec {
+            webhook: given.webhook?.value,
+            on_failure: given.on_failure.map(|choice| choice.value).unwrap_or_default(),
+            ca: given.ca.map(ca_file),
+        });
+    }
     spec.components = raw.components.into_iter().map(|component| component.value).collect();
     let folder = |given: raw::Manifests| Some(ManifestFolder { name: given.name?.value, path: given.path? });
     spec.manifests = raw.manifests.into_iter().map(folder).collect::<Option<_>>()?;
@@ -108,9 +119,12 @@ fn oidc(given: raw::Oidc) -> Option<OidcSpec> {
         client_id: given.client_id?.value,
         username: mapping(given.username_claim, "sub", given.username_prefix),
         groups: mapping(given.groups_claim, "groups", given.groups_prefix),
-        ca_pem: given.ca.as_deref().and_then(credentials::certificates),
-        ca: given.ca,
+        ca: given.ca.map(ca_file),
     })
+}
+
+fn ca_file(path: PathBuf) -> CaFile {
+    CaFile { pem: credentials::certificates(&path), path }
 }
 
 fn endpoint(given: raw::Endpoint, default: Endpoint) -> Endpoint {

@@ -12,6 +12,7 @@ use super::ssh_config::SshConfig;
 use crate::diag::Span;
 use crate::diag::toml::At;
 use crate::model::access::{SudoMode, UserName};
+use crate::model::authorization::{OnFailure, WebhookUrl};
 use crate::model::backup::{AgeRecipient, Calendar};
 use crate::model::ca::CaDigest;
 use crate::model::cluster::{EndpointKind, Mtu, NetworkKind, Role, RuntimeKind, SecurityProfile};
@@ -50,6 +51,7 @@ pub struct Inventory {
     pub encryption: Encryption,
     pub security: Security,
     pub oidc: Option<Oidc>,
+    pub authorization: Option<Authorization>,
     pub overrides: Overrides,
     pub components: Vec<At<Component>>,
     pub manifests: Vec<Manifests>,
@@ -214,6 +216,14 @@ pub struct Oidc {
     pub username_prefix: Option<At<NamePrefix>>,
     pub groups_claim: Option<At<TokenText>>,
     pub groups_prefix: Option<At<NamePrefix>>,
+    pub ca: Option<PathBuf>,
+}
+
+/// `[authorization]`
+#[derive(Debug)]
+pub struct Authorization {
+    pub webhook: Option<At<WebhookUrl>>,
+    pub on_failure: Option<At<OnFailure>>,
     pub ca: Option<PathBuf>,
 }
 

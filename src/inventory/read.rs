@@ -36,6 +36,7 @@ pub fn inventory(document: &Document<'_>, places: &Places) -> Inventory {
         encryption: root.table("encryption").map(tables::encryption).unwrap_or_default(),
         security: root.table("security").map(tables::security).unwrap_or_default(),
         oidc: root.table("oidc").filter(is_filled).map(|table| tables::oidc(table, places)),
+        authorization: root.table("authorization").filter(is_filled).map(|table| tables::authorization(table, places)),
         overrides: root.table("override").map(tables::overrides).unwrap_or_default(),
         ..Inventory::default()
     };

@@ -1,6 +1,18 @@
-//! The cluster's CA as the inventory identifies it.
+//! The cluster's CA as the inventory identifies it, and the CAs of other services.
+
+use std::path::PathBuf;
 
 use super::{hex::Hex, invalid::Invalid};
+
+/// A file with the CA certificates of another service, on the operator's machine.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
+#[serde(transparent)]
+pub struct CaFile {
+    pub path: PathBuf,
+    /// The certificates; `None` if the file can't be used.
+    #[serde(skip)]
+    pub pem: Option<String>,
+}
 
 /// SHA-256 of a CA's public key (DER SubjectPublicKeyInfo): the value after `sha256:` in `kubeadm join
 /// --discovery-token-ca-cert-hash`.

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde_json::{Map, Value};
 
+use super::authorization::AuthorizationSpec;
 use super::backup::{AgeRecipient, Schedule};
-use super::ca::CaDigest;
+use super::ca::{CaDigest, CaFile};
 use super::component::Component;
 use super::encryption::EncryptionProvider;
 use super::etcd::EtcdLayout;
@@ -77,6 +78,8 @@ pub struct ClusterSpec {
     pub security: SecurityProfile,
     /// The identity provider that users log in with; `None` if there is none.
     pub oidc: Option<OidcSpec>,
+    /// The webhook that decides what users may do.
+    pub authorization: Option<AuthorizationSpec>,
     /// What users merge into generated configuration.
     pub overrides: Overrides,
     /// Components of the platform.
@@ -105,6 +108,12 @@ pub struct ClusterSpec {
 }
 
 impl ClusterSpec {
+    /// The CA files that API servers get, each with the name of its table in the inventory.
+    pub fn ca_files(&self) -> impl Iterator<Item = (&'static str, &CaFile)> {
+        let oidc = self.oidc.iter().filter_map(|oidc| Some(("oidc", oidc.ca.as_ref()?)));
+        oidc.chain(self.authorization.iter().filter_map(|webhook| Some(("authorization", webhook.ca.as_ref()?))))
+    }
+
     /// The `fixed` inventory keys whose values are part of etcd's data: pod and Service addresses, and names.
     pub fn stored(&self) -> BTreeMap<String, String> {
         let mut keys = BTreeMap::from([
@@ -146,6 +155,7 @@ impl ClusterSpec {
             encryption: None,
             security: SecurityProfile::default(),
             oidc: None,
+            authorization: None,
             overrides: Overrides::default(),
             components: Vec::new(),
             manifests: Vec::new(),

@@ -1,6 +1,7 @@
 //! Pure types: newtypes that can't hold invalid values, the wanted cluster, observations, and the plan.
 
 pub mod access;
+pub mod authorization;
 pub mod backup;
 pub mod believed;
 pub mod ca;

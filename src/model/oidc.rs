@@ -1,9 +1,8 @@
 //! Login with the accounts of an identity provider (OpenID Connect).
 
-use std::path::PathBuf;
-
 use serde::Serialize;
 
+use super::ca::CaFile;
 use super::invalid::{Invalid, checked_text};
 use super::package::BaseUrl;
 
@@ -15,11 +14,7 @@ pub struct OidcSpec {
     pub client_id: TokenText,
     pub username: ClaimMapping,
     pub groups: ClaimMapping,
-    /// The file with the provider's CA certificates on the operator's machine.
-    pub ca: Option<PathBuf>,
-    /// These certificates (PEM); `None` if the file can't be used.
-    #[serde(skip)]
-    pub ca_pem: Option<String>,
+    pub ca: Option<CaFile>,
 }
 
 /// Where a name in Kubernetes comes from.

@@ -11,7 +11,7 @@ use crate::model::oidc::{ClaimMapping, OidcSpec};
 pub fn configuration(oidc: &OidcSpec) -> Value {
     let mapping = |from: &ClaimMapping| json!({"claim": from.claim, "prefix": from.prefix});
     let mut issuer = json!({"url": oidc.issuer, "audiences": [oidc.client_id]});
-    if let Some(certificates) = &oidc.ca_pem {
+    if let Some(certificates) = oidc.ca.as_ref().and_then(|ca| ca.pem.as_ref()) {
         issuer["certificateAuthority"] = json!(certificates);
     }
     json!({
@@ -45,7 +45,7 @@ mod tests {
     fn of_a_provider_with_its_own_ca() {
         let oidc = sample::oidc();
         insta::assert_snapshot!("authentication", document(&configuration(&oidc)));
-        let public = OidcSpec { ca_pem: None, ..oidc };
+        let public = OidcSpec { ca: None, ..oidc };
         assert_eq!(configuration(&public)["jwt"][0]["issuer"].get("certificateAuthority"), None);
     }
 }

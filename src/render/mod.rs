@@ -29,6 +29,7 @@ pub mod static_pods;
 pub mod taints;
 
 mod authentication;
+mod authorization;
 mod merge;
 #[cfg(test)]
 mod sample;

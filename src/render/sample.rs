@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use crate::model::ca::CaFile;
 use crate::model::cluster::ClusterSpec;
 use crate::model::name::{ClusterName, NodeName};
 use crate::model::net::Families;
@@ -41,8 +42,10 @@ pub fn oidc() -> OidcSpec {
         client_id: TokenText::new("kubernetes").unwrap(),
         username: mapping("email", ""),
         groups: mapping("groups", "oidc:"),
-        ca: Some("ca.crt".into()),
-        ca_pem: Some("-----BEGIN CERTIFICATE-----\nMII=\n-----END CERTIFICATE-----\n".to_owned()),
+        ca: Some(CaFile {
+            path: "ca.crt".into(),
+            pem: Some("-----BEGIN CERTIFICATE-----\nMII=\n-----END CERTIFICATE-----\n".to_owned()),
+        }),
     }
 }
 

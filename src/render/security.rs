@@ -3,7 +3,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::{HEADER, authentication, merge::merge, yaml};
+use super::{HEADER, authentication, authorization, merge::merge, yaml};
 use crate::model::{
     cluster::{ClusterSpec, SecurityProfile},
     hex::sha256,
@@ -29,7 +29,8 @@ pub const KUBELET_KEYS: [&str; 4] = ["podPidsLimit", "protectKernelDefaults", "s
 /// A file that API servers read when they start.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Policy {
-    flag: &'static str,
+    /// `None` if another policy names the file.
+    flag: Option<&'static str>,
     pub path: String,
     pub text: String,
 }
@@ -37,7 +38,7 @@ pub struct Policy {
 impl Policy {
     /// The name has a digest of the content, so a changed policy is a changed flag: API servers get it one at a time, and if
     /// one doesn't start with it, the file that its last manifest names still exists.
-    fn new(flag: &'static str, name: &str, policy: &Value) -> Self {
+    fn new(flag: Option<&'static str>, name: &str, policy: &Value) -> Self {
         let text = format!("{HEADER}{}", yaml::document(policy));
         let path = format!("{POLICIES}/{name}-{}.yaml", &sha256(&text)[..8]);
         Self { flag, path, text }
@@ -53,8 +54,14 @@ fn merged(ours: &str, theirs: &Map<String, Value>) -> Value {
 
 /// The policies of API servers.
 pub fn policies(spec: &ClusterSpec) -> Vec<Policy> {
-    let login = |oidc| Policy::new("authentication-config", "authentication", &authentication::configuration(oidc));
+    let login =
+        |oidc| Policy::new(Some("authentication-config"), "authentication", &authentication::configuration(oidc));
     let mut policies: Vec<Policy> = spec.oidc.iter().map(login).collect();
+    if let Some(webhook) = &spec.authorization {
+        let kubeconfig = Policy::new(None, "webhook", &authorization::kubeconfig(webhook));
+        let authorizers = authorization::configuration(webhook, &kubeconfig.path);
+        policies.extend([kubeconfig, Policy::new(Some("authorization-config"), "authorization", &authorizers)]);
+    }
     let admission = match spec.security {
         SecurityProfile::None => return policies,
         SecurityProfile::Baseline => include_str!("security/admission.yaml"),
@@ -63,15 +70,15 @@ pub fn policies(spec: &ClusterSpec) -> Vec<Policy> {
     let admission = merged(admission, &spec.overrides.admission);
     let audit = merged(include_str!("security/audit-policy.yaml"), &spec.overrides.audit_policy);
     policies.extend([
-        Policy::new("admission-control-config-file", "admission", &admission),
-        Policy::new("audit-policy-file", "audit", &audit),
+        Policy::new(Some("admission-control-config-file"), "admission", &admission),
+        Policy::new(Some("audit-policy-file"), "audit", &audit),
     ]);
     policies
 }
 
 /// Flags of API servers.
 pub fn api_server(spec: &ClusterSpec) -> Vec<(&'static str, String)> {
-    let files = policies(spec).into_iter().map(|policy| (policy.flag, policy.path));
+    let files = policies(spec).into_iter().filter_map(|policy| Some((policy.flag?, policy.path)));
     let mut flags: Vec<(&str, String)> = files.collect();
     if spec.security == SecurityProfile::None {
         return flags;

@@ -16,6 +16,7 @@ mod formation;
 mod half_done;
 mod jump;
 mod locks;
+mod login;
 mod machines;
 mod nodes;
 mod outages;

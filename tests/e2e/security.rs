@@ -25,8 +25,9 @@ fn broken_policy_stops_at_the_first_api_server() {
     let started = |node: &str| lab.ssh(node, "sudo crictl ps -q --name '^kube-apiserver$'").success();
 
     let prober = Prober::start(&lab, "w1");
-    // API servers start even if the identity provider doesn't answer, and anonymous health checks still work.
-    let oidc = "[oidc]\nissuer = \"https://login.example\"\nclient-id = \"kubernetes\"\n";
+    // API servers start even if the identity provider and the webhook don't answer, and anonymous health checks still work.
+    let oidc = "[oidc]\nissuer = \"https://login.example\"\nclient-id = \"kubernetes\"\n\
+                [authorization]\nwebhook = \"https://access.example\"\n";
     up(&format!("[security]\nprofile = \"none\"\n{oidc}")).success();
     assert_eq!(lab.ssh("cp1", "curl -sk --noproxy '*' https://127.0.0.1:6443/readyz").success(), "ok");
     assert_eq!(lab.kbootstrap(&["audit", &inventory]).code, Some(1));

@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::lab::{Lab, Outcome, Shape, lab_command, long, probe::Prober, workload::SERVICE};
 use crate::upgrade::run::{Moment, Upgrade};
 
-const NEWEST: &str = "1.37.3";
+pub const NEWEST: &str = "1.37.3";
 /// One patch of each minor version, as in `tests/lab/assets/list`.
 const ALL: [&str; 8] = ["1.30.14", "1.31.13", "1.32.13", "1.33.13", "1.34.13", "1.35.12", "1.36.8", NEWEST];
 

@@ -25,6 +25,8 @@ pub enum Place {
     File,
     /// Mode and owner of everything in a folder whose name matches this pattern.
     Files(&'static str),
+    /// The authorizers of the API server, from its flag or from the file that replaces it.
+    Authorizers,
     /// What encrypts new Secrets: `identity`, or the name of a key.
     Encryption,
     /// What a command prints on the node.
@@ -54,7 +56,7 @@ pub enum Wanted {
 }
 
 use Component::{ApiServer, ControllerManager, Etcd, Scheduler};
-use Place::{Encryption, File, Files, Flag, Kubelet, Output};
+use Place::{Authorizers, Encryption, File, Files, Flag, Kubelet, Output};
 use Wanted::{Among, AtLeast, Ciphers, Has, Is, IsNot, IsOrUnset, Lacks, Mode, Owner, Set, Unset};
 
 const fn check(id: &'static str, place: Place, key: &'static str, wanted: Wanted) -> Check {
@@ -111,9 +113,9 @@ pub const CHECKS: &[Check] = &[
     check("1.2.4", Flag(ApiServer), "kubelet-client-certificate", Set),
     check("1.2.4", Flag(ApiServer), "kubelet-client-key", Set),
     check("1.2.5", Flag(ApiServer), "kubelet-certificate-authority", Set),
-    check("1.2.6", Flag(ApiServer), "authorization-mode", Lacks("AlwaysAllow")),
-    check("1.2.7", Flag(ApiServer), "authorization-mode", Has("Node")),
-    check("1.2.8", Flag(ApiServer), "authorization-mode", Has("RBAC")),
+    check("1.2.6", Authorizers, "authorization-mode", Lacks("AlwaysAllow")),
+    check("1.2.7", Authorizers, "authorization-mode", Has("Node")),
+    check("1.2.8", Authorizers, "authorization-mode", Has("RBAC")),
     check("1.2.9", Flag(ApiServer), "enable-admission-plugins", Has("EventRateLimit")).unless(CIS),
     check("1.2.10", Flag(ApiServer), "enable-admission-plugins", Lacks("AlwaysAdmit")),
     check("1.2.11", Flag(ApiServer), "enable-admission-plugins", Has("AlwaysPullImages")).unless(CIS),

@@ -7,22 +7,29 @@ use serde_json::Value;
 use super::checks::{CHECKS, CONFIG, Check, Place, Wanted};
 use crate::{
     model::observe::{ContentRead, FileSeen, Read, Seen},
-    render::{etcd::UNIT_PATH, static_pods::Component::Etcd},
+    render::{
+        etcd::UNIT_PATH,
+        static_pods::Component::{ApiServer, Etcd},
+    },
     ui::{AuditOutcome, AuditRow},
 };
 
-use Place::{Encryption, File, Files, Flag, Kubelet, Output};
+use Place::{Authorizers, Encryption, File, Files, Flag, Kubelet, Output};
 use Wanted::{Among, AtLeast, Ciphers, Has, Is, IsNot, IsOrUnset, Lacks, Mode, Owner, Set, Unset};
 
 /// Files with kubelet's flags, and the variable in each. It gets them in this order, and the last one counts.
 const KUBELET_FLAGS: [(&str, &str); 2] =
     [("/var/lib/kubelet/kubeadm-flags.env", "KUBELET_KUBEADM_ARGS="), ("/etc/default/kubelet", "KUBELET_EXTRA_ARGS=")];
 
+/// The name of the `AuthorizationConfiguration` in an observation.
+const AUTHORIZERS: &str = "authorizers";
+
 /// The files with flags or settings at this place. The first that exists counts.
 fn sources(place: Place) -> Vec<String> {
     match place {
         Flag(Etcd) => vec![Etcd.manifest(), UNIT_PATH.to_owned()],
         Flag(component) => vec![component.manifest()],
+        Authorizers => vec![ApiServer.manifest()],
         Kubelet(_) => vec![CONFIG.to_owned()],
         File | Files(_) | Encryption | Output(_) => Vec::new(),
     }
@@ -44,7 +51,8 @@ pub fn reads() -> BTreeSet<Read> {
         place => sources(place).into_iter().map(file).collect(),
     };
     let flags = KUBELET_FLAGS.iter().map(|(path, _)| file((*path).to_owned()));
-    CHECKS.iter().flat_map(of).chain(flags).collect()
+    let authorizers = Read::Command { id: AUTHORIZERS.to_owned(), script: include_str!("authorizers.sh").to_owned() };
+    CHECKS.iter().flat_map(of).chain(flags).chain([authorizers]).collect()
 }
 
 /// What a check finds on a node.
@@ -94,6 +102,7 @@ impl Check {
     fn setting(&self) -> String {
         let key = match self.place {
             Flag(component) => format!("{} --{}", component.name(), self.key),
+            Authorizers => format!("{} --{}", ApiServer.name(), self.key),
             Kubelet(_) => format!("kubelet {}", self.key.trim_start_matches('/').replace('/', ".")),
             File | Encryption | Output(_) => self.key.to_owned(),
             Files(pattern) => format!("{}/{pattern}", self.key),
@@ -163,10 +172,11 @@ impl Check {
                 let output = seen.output(script)?;
                 Some(output.trim()).filter(|text| !text.is_empty()).map(Found::of)
             }
-            Flag(_) | Kubelet(_) => {
+            Flag(_) | Kubelet(_) | Authorizers => {
                 let text = sources(self.place).iter().find_map(|path| seen.text(path))?;
                 let (value, overridden) = match self.place {
                     Kubelet(name) => (field(&text, self.key), kubelet_flag(seen, name)),
+                    Authorizers => (flag(&text, self.key), authorizers(seen)),
                     _ => (flag(&text, self.key), None),
                 };
                 Some(overridden.unwrap_or(Found { value, by: None }))
@@ -178,6 +188,13 @@ impl Check {
     fn of_file(&self, mode: &str, owner: &str) -> String {
         if matches!(self.wanted, Owner(_)) { owner.to_owned() } else { format!("{mode:0>4}") }
     }
+}
+
+/// The types in the API server's `AuthorizationConfiguration`, if it has one.
+fn authorizers(seen: &Seen) -> Option<Found> {
+    let file: Value = serde_yaml_ng::from_str(&seen.output(AUTHORIZERS)?).ok()?;
+    let types: Vec<&str> = file["authorizers"].as_array()?.iter().filter_map(|one| one["type"].as_str()).collect();
+    Some(Found { value: Some(types.join(",")), by: Some("--authorization-config".to_owned()) })
 }
 
 /// A flag of kubelet, if it's set.

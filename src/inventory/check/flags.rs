@@ -23,4 +23,7 @@ pub fn check(document: &Document<'_>, raw: &Inventory) {
     if let Some(issuer) = raw.oidc.as_ref().and_then(|oidc| oidc.issuer.as_ref()) {
         refuse(&issuer.span, |flag| flag == "authentication-config" || flag.starts_with("oidc-"));
     }
+    if let Some(webhook) = raw.authorization.as_ref().and_then(|given| given.webhook.as_ref()) {
+        refuse(&webhook.span, |flag| flag.starts_with("authorization-"));
+    }
 }

@@ -7,10 +7,11 @@ use crate::diag::Problem;
 use crate::diag::toml::{At, Table, Value};
 use crate::inventory::keys::elsewhere;
 use crate::inventory::raw::{
-    Backup, Cluster, Encryption, Endpoint, Etcd, Firewall, Images, Manifests, Network, Oidc, Overrides, Proxy,
-    Repository, Runtime, S3, Security, Time,
+    Authorization, Backup, Cluster, Encryption, Endpoint, Etcd, Firewall, Images, Manifests, Network, Oidc, Overrides,
+    Proxy, Repository, Runtime, S3, Security, Time,
 };
 use crate::inventory::{Places, catalogue, owned};
+use crate::model::authorization::OnFailure;
 use crate::model::cluster::{EndpointKind, Mtu, NetworkKind, RuntimeKind, SecurityProfile};
 use crate::model::component::Component;
 use crate::model::encryption::EncryptionProvider;
@@ -276,6 +277,18 @@ pub fn oidc(mut table: Table<'_>, places: &Places) -> Oidc {
     };
     table.finish(elsewhere);
     oidc
+}
+
+/// `[authorization]`
+pub fn authorization(mut table: Table<'_>, places: &Places) -> Authorization {
+    table.need("webhook", "`webhook = \"https://access.example.com/authorize\"`, the URL that API servers ask");
+    let authorization = Authorization {
+        webhook: table.parsed("webhook"),
+        on_failure: table.choice("on-failure", &[("deny", OnFailure::Deny), ("rbac", OnFailure::Rbac)]),
+        ca: path(&mut table, "ca", places),
+    };
+    table.finish(elsewhere);
+    authorization
 }
 
 /// `[platform]`: components of the catalogue, and `[[platform.manifests]]`.

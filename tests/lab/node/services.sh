@@ -28,12 +28,14 @@ Y
 daemon off; user root; worker_processes 1; pid $dir/nginx.pid; error_log $dir/nginx.err;
 events {}
 http {
-  access_log off; types {} default_type application/octet-stream; sendfile on;
+  access_log off; types { application/json json; } default_type application/octet-stream; sendfile on;
   client_body_temp_path $dir/tmp; proxy_temp_path $dir/tmp; fastcgi_temp_path $dir/tmp; uwsgi_temp_path $dir/tmp; scgi_temp_path $dir/tmp;
   server {
     listen 10.77.0.3:80; listen 10.77.0.3:443 ssl;
     ssl_certificate $tls/server.crt; ssl_certificate_key $tls/server.key;
     location / { root $STATE/www; try_files \$uri @pkgs; }
+    # Answers POST, too, so that a file can be the answer of a webhook.
+    location /webhook/ { root $STATE/www; error_page 405 =200 \$uri; }
     location @pkgs { root $dir/packages; }
     location /debian/ { root $www; }
   }

@@ -3,6 +3,7 @@
 use std::{
     io::{IsTerminal, stderr},
     path::Path,
+    sync::atomic::{AtomicBool, Ordering},
 };
 
 use futures::{FutureExt, future::BoxFuture};
@@ -27,6 +28,9 @@ use crate::{
 
 /// Longer plans are summarised before they run, in lines.
 const SCREEN: usize = 40;
+
+/// Whether Ctrl-C was pressed since the first run began. From then on, it no longer ends the program by itself.
+static INTERRUPTED: AtomicBool = AtomicBool::new(false);
 
 /// The user who started the program.
 pub struct Terminal<'a> {
@@ -68,6 +72,10 @@ impl Operator for Terminal<'_> {
     /// Asks before changing machines that aren't in a cluster yet, since an address may be wrong, and before any disruption.
     /// Without a terminal, both need `--yes`.
     fn confirm(&self, survey: &Survey, named: Option<&NodeName>) -> Result<(), Error> {
+        if INTERRUPTED.load(Ordering::Relaxed) {
+            let error = Error::new("continue").cause("interrupted").exit(ExitStatus::Interrupted);
+            return Err(error.hint("run the same command again to continue"));
+        }
         let new = new_machines(survey, named);
         let disrupted = disruptions(survey);
         if self.yes || new.is_empty() && disrupted.is_empty() {
@@ -120,6 +128,8 @@ impl Operator for Terminal<'_> {
             Format::Human => Screen::Lines(Titles::of(plan)),
         };
         let journal = journal(holder, plan)?;
+        // Outlives this run, because a command may have another one.
+        tokio::spawn(signal::ctrl_c().map(|pressed| INTERRUPTED.store(pressed.is_ok(), Ordering::Relaxed)));
         let interrupts = interrupts(stop, holder.command.clone(), self.output.clone());
         Ok(async move {
             tokio::select! {

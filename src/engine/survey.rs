@@ -196,7 +196,7 @@ impl Desired {
             .await
             .inspect_err(|error| tracing::warn!("can't plan a rolling update: {error}"))
             .ok()?;
-        plan::upgrade::build(&plan::upgrade::Input { base, rolling: &rolling, terms: RollTerms::default() })
+        plan::upgrade::build(&plan::upgrade::Input { base, rolling: &rolling, terms: RollTerms::default(), later: &[] })
     }
 
     /// What a rolling update also needs to know about the cluster.

@@ -110,10 +110,6 @@ impl FromStr for Release {
 }
 
 impl Release {
-    /// The newest minor version that clusters in the lab were upgraded to. Raise it when `tests/e2e/versions.rs` has passed with
-    /// `--long`.
-    pub const UPGRADES_TESTED: u16 = 31;
-
     /// The release for this version; `None` if its minor version isn't supported.
     pub fn of(version: KubeVersion) -> Option<Self> {
         let row = TABLE.iter().rfind(|row| row.minor == version.minor() && row.first <= version.patch())?;

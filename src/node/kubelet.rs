@@ -53,6 +53,10 @@ pub fn judge(context: &Context<'_>) -> Verdict {
             wanted[key] = own.clone();
         }
     }
+    // In an upgrade, the file that was found is from before kubeadm moved the flag there.
+    if !context.spec.kubernetes().has_runtime_flag() {
+        wanted["containerRuntimeEndpoint"] = context.spec.runtime_of(context.node).cri_socket().to_string().into();
+    }
     let changes = match &found {
         Some(found) => config::both_ways(&wanted, found),
         None => vec![format!("+ {CONFIG}")],

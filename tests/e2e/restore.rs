@@ -11,7 +11,7 @@ use crate::lab::{CONTROL_PLANES, Lab, Shape, long, running::Running, seed, until
 const RUN: Duration = Duration::from_secs(600);
 
 /// A cluster, its backup, and the file that opens it.
-struct Backup<'a> {
+pub struct Backup<'a> {
     lab: &'a Lab,
     inventory: String,
     archive: String,
@@ -20,7 +20,7 @@ struct Backup<'a> {
 
 impl<'a> Backup<'a> {
     /// Takes the backup between two ConfigMaps, while other objects are created and deleted.
-    fn of(lab: &'a Lab, inventory: String) -> Self {
+    pub fn of(lab: &'a Lab, inventory: String) -> Self {
         let (recipient, identity) = lab.age_key("restore.key");
         let archive = lab.folder().join("restore.backup.age").display().to_string();
         lab.kubectl("cp1", "create configmap before --from-literal=a=b").success();
@@ -33,7 +33,7 @@ impl<'a> Backup<'a> {
         Self { lab, inventory, archive, identity }
     }
 
-    fn arguments<'b>(&'b self, more: &[&'b str]) -> Vec<&'b str> {
+    pub fn arguments<'b>(&'b self, more: &[&'b str]) -> Vec<&'b str> {
         let own = ["restore", &self.inventory, "--from", &self.archive, "--identity", &self.identity];
         [&own[..], more].concat()
     }
@@ -78,7 +78,7 @@ impl<'a> Backup<'a> {
     }
 
     /// Compares the cluster, as seen on `node`, with the backup.
-    fn assert_restored(&self, node: &str) {
+    pub fn assert_restored(&self, node: &str) {
         let all = self.lab.kubectl(node, "get configmaps -o name").success();
         let has = |name: &str| all.lines().any(|line| line == format!("configmap/{name}"));
         assert!(has("before") && !has("after"), "{all}");

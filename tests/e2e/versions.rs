@@ -2,70 +2,103 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::os::unix::fs::symlink;
 use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::lab::{Lab, Outcome, Shape, lab_command, long, probe::Prober, workload::SERVICE};
+use crate::lab::{Lab, Outcome, Shape, asset, lab_command, probe::Prober, workload::SERVICE};
+use crate::restore::Backup;
 use crate::upgrade::run::{Moment, Upgrade};
 
 pub const NEWEST: &str = "1.37.3";
 /// One patch of each minor version, as in `tests/lab/assets/list`.
 const ALL: [&str; 8] = ["1.30.14", "1.31.13", "1.32.13", "1.33.13", "1.34.13", "1.35.12", "1.36.8", NEWEST];
+/// Upgrades to later versions go through this patch.
+const LAST_PATCH: &str = "release-1.31.14";
 
 #[test]
 fn up_works_with_the_newest_version() {
     up_works(NEWEST, Shape::of(1, 1));
 }
 
-/// With a single control plane, and with two and a witness, where etcd runs as a service.
+/// With a single control plane, or with two and a witness, where etcd runs as a service.
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn up_works_with_every_version() {
     build_releases();
-    for version in ALL {
+    // Other tests have the oldest and the newest one in both layouts.
+    for version in &ALL[1..ALL.len() - 1] {
         up_works(version, Shape::of(1, 1));
         up_works(version, Shape::of(2, 1));
     }
 }
 
+#[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
+fn newest_version_can_be_maintained() {
+    maintain(&up_works(NEWEST, Shape::of(3, 1)));
+}
+
+#[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
+fn newest_version_with_a_witness_can_be_maintained() {
+    maintain(&up_works(NEWEST, Shape::of(2, 1)));
+}
+
+/// Replaces a control plane, renews the certificates, and restores a backup.
+fn maintain(lab: &Lab) {
+    let inventory = lab.inventory().display().to_string();
+    lab.kbootstrap(&["node", "replace", &inventory, "cp2", "--yes"]).success();
+    lab.kbootstrap(&["certs", "renew", &inventory, "--yes"]).success();
+    lab.assert_plan_is_empty(&inventory);
+    let backup = Backup::of(lab, inventory);
+    lab.kbootstrap(&backup.arguments(&["--yes-restore", lab.cluster()])).success();
+    backup.assert_restored("cp1");
+}
+
 fn build_releases() {
     let releases = ALL.map(|version| format!("release-{}", version.rsplit_once('.').expect("a patch").0));
-    let assets: Vec<&str> = ["assets"].into_iter().chain(releases.iter().map(String::as_str)).collect();
+    let assets: Vec<&str> = ["assets", LAST_PATCH].into_iter().chain(releases.iter().map(String::as_str)).collect();
     Outcome::of(lab_command(&assets)).success();
 }
 
-fn up_works(version: &str, shape: Shape) {
+fn up_works(version: &str, shape: Shape) -> Lab {
     let lab = Lab::up(&format!("version-{version}-{}", shape.control_planes), shape);
     let text = fs::read_to_string(lab.inventory()).expect("an inventory").replace(ALL[0], version);
     fs::write(lab.inventory(), text).expect("written");
     let inventory = lab.inventory().display().to_string();
     lab.kbootstrap(&["up", &inventory, "--yes"]).success();
-    let plan = lab.kbootstrap(&["plan", &inventory, "--exit-code"]);
+    assert_runs(&lab, version);
+    lab
+}
+
+/// All nodes have this version, and the plan is empty.
+fn assert_runs(lab: &Lab, version: &str) {
+    let plan = lab.kbootstrap(&["plan", &lab.inventory().display().to_string(), "--exit-code"]);
     assert_eq!(plan.code, Some(0), "{version}: {}{}", plan.stdout, plan.stderr);
     let kubelets = lab.kubectl("cp1", "get nodes -o jsonpath='{.items[*].status.nodeInfo.kubeletVersion}'").success();
     assert!(kubelets.split(' ').all(|kubelet| kubelet == format!("v{version}")), "{kubelets}");
 }
 
-/// Where the walk through all versions is killed: after these steps of these nodes.
-const KILLS: [(&str, &str); 5] = [
-    ("cp2", "upgrade.server-divert-traffic"),
-    ("cp1", "upgrade.kubeadm"),
+/// Where the walk through all versions is killed: after these steps of these nodes. Each comes earlier in an upgrade than the
+/// one before it, so they hit different versions.
+const KILLS: [(&str, &str); 7] = [
+    ("w2", "upgrade.kubelet"),
+    ("w2", "upgrade.kubeadm"),
     ("w1", "upgrade.drain"),
     ("cp2", "upgrade.kubelet"),
-    ("w2", "upgrade.kubeadm"),
+    ("cp1", "upgrade.kubeadm"),
+    ("cp1", "upgrade.server-divert-traffic"),
+    ("cp1", "upgrade.backup"),
 ];
 
 /// One command takes a cluster from the oldest to the newest version, without a failed request, although it's killed on the way.
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn cluster_goes_through_all_versions() {
-    if !long() {
-        println!("only with --long");
-        return;
-    }
     build_releases();
-    let lab = Lab::formed("versions");
+    let lab = up_works(ALL[0], Shape::of(3, 2));
     // etcd 3.6 can bring back members that were removed earlier.
     let inventory = lab.inventory().display().to_string();
     lab.kbootstrap(&["node", "replace", &inventory, "cp3", "--yes", "--delete-local-data"]).success();
@@ -75,14 +108,8 @@ fn cluster_goes_through_all_versions() {
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn cluster_with_a_witness_goes_through_all_versions() {
-    if !long() {
-        println!("only with --long");
-        return;
-    }
     build_releases();
-    let lab = Lab::up("versions-witness", Shape::of(2, 2));
-    lab.kbootstrap(&["up", &lab.inventory().display().to_string(), "--yes"]).success();
-    upgrade_to_the_newest(&lab);
+    upgrade_to_the_newest(&up_works(ALL[0], Shape::of(2, 2)));
 }
 
 fn upgrade_to_the_newest(lab: &Lab) {
@@ -93,10 +120,8 @@ fn upgrade_to_the_newest(lab: &Lab) {
     lab.start_workload();
     let before = members();
     let prober = Prober::with(lab, "w1", &[("service", SERVICE)]);
-    // The lab doesn't have the newest patch of 1.31.
-    let first = Upgrade::run(lab, ALL[1], &[]);
-    assert_eq!(first.code, Some(0), "{}", first.stderr);
-    let mut seconds = first.seconds;
+    symlink(asset(LAST_PATCH, "pkgs/core:"), lab.folder().join("www/core:")).expect("a link");
+    let mut seconds = 0.0;
     let mut kills = KILLS.iter();
     loop {
         let next = kills.next();
@@ -111,8 +136,7 @@ fn upgrade_to_the_newest(lab: &Lab) {
         println!("killed after {next:?}, {:.0} s", run.seconds);
     }
     println!("from {} to {NEWEST} in {seconds:.0} s", ALL[0]);
+    assert_runs(lab, NEWEST);
     assert_eq!(members(), before, "etcd has the same members");
-    let plan = lab.kbootstrap(&["plan", &lab.inventory().display().to_string(), "--exit-code"]);
-    assert_eq!(plan.code, Some(0), "{}{}", plan.stdout, plan.stderr);
     prober.assert_available(500);
 }

@@ -1,8 +1,8 @@
 //! The packages of another version. They are held again afterwards, whatever happens.
 
-use super::{Context, target};
+use super::Context;
 use crate::{
-    model::{op::Op, step::Package},
+    model::{cluster::ClusterSpec, op::Op, step::Package},
     render,
     shell::{self, words},
     step::{apt, op},
@@ -31,14 +31,14 @@ pub fn fetch(wanted: &[Package]) -> Op {
 }
 
 /// Checks whether the new version's repository has its packages. The machine's own package lists don't change.
-pub fn offered(context: &Context<'_>) -> Op {
-    let url = context.spec.repository.deb_url(target(context));
-    let wanted: Vec<String> = render::packages::kubernetes(context.spec)
+pub fn offered(spec: &ClusterSpec) -> Op {
+    let url = spec.repository.deb_url(spec.kubernetes());
+    let wanted: Vec<String> = render::packages::kubernetes(spec)
         .into_iter()
         .filter_map(|Package { name, version }| Some(format!("{name}={}", version?)))
         .collect();
     let wanted = wanted.join(" ");
     let script = shell::file(include_str!("packages/offered.sh"), &[("kb_url", &url), ("kb_wanted", &wanted)]);
-    let script = render::proxy::exports(context.spec) + &script;
+    let script = render::proxy::exports(spec) + &script;
     op::node("probe.packages", format!("check for {wanted} in {url}"), script, PROBE_S)
 }

@@ -114,15 +114,10 @@ fn way(roll: &Roll, versions: &Versions) -> Option<Refusal> {
             "run `kbootstrap upgrade`: it goes through all versions in between",
         );
     }
-    if let Some(why) = roll.spec.components.iter().find_map(|component| component.check(to).err()) {
+    let mut releases = [&roll.spec.release].into_iter().chain(roll.input.later);
+    let unsupported = |to: &Release| roll.spec.components.iter().find_map(|one| one.check(to.kubernetes).err());
+    if let Some(why) = releases.find_map(unsupported) {
         return refuse(why.message(), why.way_out().unwrap_or_default());
-    }
-    let tested = Release::UPGRADES_TESTED;
-    if to > from && to.minor() > tested && !roll.input.terms.untested {
-        return refuse(
-            format!("this version of kbootstrap was tested with upgrades up to Kubernetes 1.{tested}, not with {to}"),
-            format!("try it with a copy of your cluster: `kbootstrap upgrade --to {to} --untested`"),
-        );
     }
     for (name, node) in &roll.live.nodes {
         let Ok(kubelet) = node.kubelet.parse::<KubeVersion>() else { continue };
@@ -148,9 +143,10 @@ fn etcd_version(roll: &Roll, versions: &Versions) -> Option<Refusal> {
     let to = numbers(tag)?;
     let pinned = tag != roll.spec.release.etcd;
     let pin = "it's `etcd.local.imageTag` under [override.cluster] in the inventory";
-    if roll.target().minor() >= 36 && to < (3, 6, 0) {
+    let last = roll.last.kubernetes();
+    if last.minor() >= 36 && numbers(render::images::etcd_tag(&roll.last))? < (3, 6, 0) {
         return refuse(
-            format!("Kubernetes {} doesn't work with etcd {tag}", roll.target()),
+            format!("Kubernetes {last} doesn't work with etcd {tag}"),
             format!("remove or raise that version: {pin}"),
         );
     }
@@ -224,6 +220,7 @@ fn coredns(roll: &Roll) -> Option<Refusal> {
 fn etcd(roll: &Roll, drained: &BTreeSet<NodeName>) -> Option<Refusal> {
     let look = "check etcd on the control planes: `kbootstrap status`";
     let wanted = roll.spec.voters();
+    let mut first = None;
     for node in roll.spec.members() {
         let name = &node.name;
         let Some(known) = roll.nodes.get(name) else { continue };
@@ -248,6 +245,12 @@ fn etcd(roll: &Roll, drained: &BTreeSet<NodeName>) -> Option<Refusal> {
                 format!("etcd has {} members instead of {wanted}", etcd.members.len()),
                 "repair that first. `kbootstrap status` shows the members",
             );
+        }
+        // etcd 3.6 reads its members from another place than 3.5, where removed ones may have stayed.
+        let ids: BTreeSet<&String> = etcd.members.iter().map(|member| &member.id).collect();
+        let (other, theirs) = first.get_or_insert_with(|| (name, ids.clone()));
+        if ids != *theirs {
+            return refuse(format!("the etcd members on {other} and {name} have different member lists"), look);
         }
         let readyz = known.seen.facts.kubernetes.readyz;
         if node.is_control_plane() && readyz != Some(200) && !has_begun(roll, name, known, drained) {
@@ -278,7 +281,7 @@ fn local_data(roll: &Roll, drained: &BTreeSet<NodeName>) -> Option<Refusal> {
         ),
         format!(
             "move them yourself, or accept the loss: `kbootstrap upgrade --to {} --delete-local-data`",
-            roll.target()
+            roll.last.kubernetes()
         ),
     )
 }
@@ -370,7 +373,7 @@ fn room(roll: &Roll, name: &NodeName, known: &Known) -> Option<Refusal> {
 /// What the operator should know, although nothing is done about it.
 pub fn notices(roll: &Roll) -> Vec<Notice> {
     let mut notices = Vec::new();
-    let minor = roll.target().minor();
+    let minor = roll.last.kubernetes().minor();
     for api in roll.input.rolling.deprecated.iter().filter(|api| api.removed_in <= minor) {
         notices.push(Notice {
             node: None,

@@ -20,7 +20,7 @@
 mod checks;
 mod roll;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
     basis::Basis,
@@ -36,6 +36,7 @@ use crate::{
         node::NodeSpec,
         observe::{Observation, Seen},
         plan::{Chain, Gate, Item, Owner, Plan},
+        release::Release,
         rolling::{RollTerms, Rolling},
         step::{Action, Step, StepKind},
         version::KubeVersion,
@@ -50,6 +51,8 @@ pub struct Input<'a> {
     pub base: build::Input<'a>,
     pub rolling: &'a Rolling,
     pub terms: RollTerms,
+    /// The upgrades that follow this one. What would block them blocks this one, too.
+    pub later: &'a [Release],
 }
 
 /// What is known of each node of the cluster.
@@ -62,6 +65,8 @@ struct Known<'a> {
 struct Roll<'a> {
     input: &'a Input<'a>,
     spec: &'a ClusterSpec,
+    /// The cluster after all upgrades.
+    last: ClusterSpec,
     live: &'a Live,
     nodes: BTreeMap<NodeName, Known<'a>>,
     basis: Basis<'a>,
@@ -78,16 +83,29 @@ pub fn build(input: &Input) -> Option<Plan> {
         }
         Observation::Unknown { .. } => None,
     });
-    let roll = Roll { input, spec, live, nodes: nodes.collect(), basis: Basis::of(&input.base) };
+    let last = ClusterSpec { release: input.later.last().unwrap_or(&spec.release).clone(), ..spec.clone() };
+    let roll = Roll { input, spec, last, live, nodes: nodes.collect(), basis: Basis::of(&input.base) };
     Some(roll.plan())
 }
 
 /// The oldest version of Kubernetes that runs on any node: where an upgrade starts.
 pub fn running(spec: &ClusterSpec, live: &Live) -> Option<KubeVersion> {
+    versions(spec, live).first().copied()
+}
+
+/// The release that all nodes run, if an interrupted upgrade hasn't uncordoned the last one yet.
+pub fn unfinished(spec: &ClusterSpec, live: &Live) -> Option<Release> {
+    let versions = versions(spec, live);
+    let is_cordoned = |node: &NodeSpec| live.nodes.get(&node.name).is_some_and(|node| node.cordoned);
+    Release::of(*versions.first()?).filter(|_| versions.len() == 1 && spec.nodes.iter().any(is_cordoned))
+}
+
+/// The versions of API servers and kubelets.
+fn versions(spec: &ClusterSpec, live: &Live) -> BTreeSet<KubeVersion> {
     let servers =
         spec.control_planes().filter_map(|node| node::upgrade::pod_version(live, &node.name, "kube-apiserver"));
     let kubelets = spec.nodes.iter().filter_map(|node| live.nodes.get(&node.name)?.kubelet.parse().ok());
-    servers.chain(kubelets).min()
+    servers.chain(kubelets).collect()
 }
 
 /// Whether a change is due that must be made node by node: a newer version of Kubernetes, etcd or the container

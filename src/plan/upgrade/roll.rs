@@ -6,12 +6,14 @@ use super::{Roll, is_preparation, item};
 use crate::{
     cluster,
     model::{
+        cluster::ClusterSpec,
         etcd::EtcdLayout,
         name::NodeName,
         node::NodeSpec,
         op::{ClusterOp, Late, Op},
         plan::{Chain, Change, Gate, Item, Owner, Verdict},
-        step::{Action, Package, Step, StepKind},
+        release::Release,
+        step::{Action, Assert, Package, Step, StepKind},
         version::KubeVersion,
     },
     node::{
@@ -24,7 +26,7 @@ use crate::{
         turn::Turns,
     },
     render,
-    step::{Context, op},
+    step::{Context, assert, op},
 };
 
 /// The last step of a node's upgrade. Other nodes wait for it.
@@ -44,6 +46,9 @@ pub fn items(roll: &Roll, steps: &[Step], context: &Context<'_>, stage: &Stage, 
     let mut disturbs = false;
     for (step, mut item) in fitting.into_iter().zip(judged) {
         match &step.kind {
+            StepKind::Assert(that @ Assert::Cgroups) => {
+                item.verdict = assert::judge(*that, &Context { spec: &roll.last, ..*context });
+            }
             StepKind::Packages(wishes) => item.verdict = upgrade::judge_upgrade(wishes, context),
             // `kubeadm upgrade` writes these files again, so what was seen in them is outdated by then.
             StepKind::Action(Action::StaticPods) if !stage.kubeadm => item.verdict = Verdict::Satisfied,
@@ -77,7 +82,7 @@ pub fn items(roll: &Roll, steps: &[Step], context: &Context<'_>, stage: &Stage, 
         before.push(fetch(&packages));
     }
     if !stage.is_done() {
-        before.insert(0, probe(context));
+        before.insert(0, probe(roll, context));
         if context.node.is_control_plane() {
             let outlive = Verdict::Probe(vec![upgrade::outlive()]);
             before.insert(1, item("upgrade.certificates", "certificates stay valid during the upgrade", outlive));
@@ -228,8 +233,15 @@ fn serving(roll: &Roll) -> Vec<NodeName> {
     order(roll).into_iter().filter(|name| is_server(name) && is_old(name)).collect()
 }
 
-fn probe(context: &Context<'_>) -> Item {
-    item("upgrade.packages", "the repository has the version", Verdict::Probe(vec![upgrade::offered(context)]))
+fn probe(roll: &Roll, context: &Context<'_>) -> Item {
+    let mut ops = vec![upgrade::offered(roll.spec)];
+    // All nodes use the same repository.
+    if context.leads() {
+        let offered =
+            |release: &Release| upgrade::offered(&ClusterSpec { release: release.clone(), ..roll.spec.clone() });
+        ops.extend(roll.input.later.iter().map(offered));
+    }
+    item("upgrade.packages", "the repository has the version", Verdict::Probe(ops))
 }
 
 fn backup(context: &Context<'_>, from: KubeVersion) -> Item {

@@ -10,7 +10,6 @@ use crate::{
         node::Role,
         observe::{FileSeen, PackageSeen},
         op::{ClusterOp, Work},
-        release::Release,
         rolling::{Budget, MaxUnavailable},
     },
     plan::expand,
@@ -35,6 +34,7 @@ struct World {
     live: Live,
     rolling: Rolling,
     max_unavailable: MaxUnavailable,
+    later: Vec<Release>,
 }
 
 fn name(text: &str) -> NodeName {
@@ -59,6 +59,7 @@ impl World {
             live: Live::default(),
             rolling: Rolling::default(),
             max_unavailable: MaxUnavailable::Number(1),
+            later: Vec::new(),
             spec,
         };
         let members: Vec<EtcdMember> = world
@@ -188,6 +189,7 @@ impl World {
         let input = Input {
             base: self.base(&steps, &cluster),
             rolling: &self.rolling,
+            later: &self.later,
             terms: RollTerms { max_unavailable: self.max_unavailable, ..RollTerms::default() },
         };
         build(&input).unwrap()

@@ -125,3 +125,20 @@ fn loss_of_local_data_is_refused() {
     }
     assert_eq!(world.plan().refusals().count(), 0);
 }
+
+#[test]
+fn what_blocks_a_later_upgrade_blocks_the_first() {
+    let mut world = World::new("1.31.13");
+    let pinned = serde_json::json!({"local": {"imageTag": "3.5.21-0"}});
+    world.spec.overrides.cluster.insert("etcd".into(), pinned);
+    assert_eq!(world.plan().refusals().count(), 0);
+    world.later = vec![Release::latest()];
+    assert!(world.refused("upgrade.etcd-version").contains("doesn't work with etcd 3.5.21-0"));
+}
+
+#[test]
+fn etcd_members_must_agree_on_their_list() {
+    let mut world = World::new("1.31.13");
+    world.seen("cp3").facts.kubernetes.etcd.as_mut().unwrap().members[1].id = "removed".into();
+    assert_eq!(world.refused("upgrade.etcd"), "the etcd members on cp1 and cp3 have different member lists");
+}

@@ -31,6 +31,10 @@ pub struct Ssh {
     #[command(flatten)]
     inventory: InventoryOption,
 
+    /// Forward a local port through the node instead of opening a shell, until Ctrl-C
+    #[arg(long, short = 'L', value_name = "PORT:HOST:PORT", conflicts_with = "command")]
+    forward: Vec<String>,
+
     /// Name of the node
     #[arg(value_name = "NODE", value_hint = ValueHint::Hostname)]
     node: String,
@@ -45,13 +49,16 @@ impl Ssh {
     pub fn run(&self) -> Result<ExitStatus, Failure> {
         let inventory = Inventory::from(self.inventory.clone());
         let spec = inventory.spec()?;
+        inventory.for_changes()?;
         let node = open::nodes(&spec, slice::from_ref(&self.node), &inventory)?[0];
         let mut target = reach::target(node, false, None);
         if !target.host_keys.is_empty() {
             let pinned = pin(&target).map_err(|why| Error::new("write the node's host key to a file").cause(why))?;
             target.known_hosts = vec![pinned];
         }
-        let why = Command::new("ssh").args(arguments(&target, &node.address.to_string())).args(&self.command).exec();
+        let mut ssh = Command::new("ssh");
+        ssh.args(self.forward.iter().flat_map(|ports| ["-N", "-o", "ExitOnForwardFailure=yes", "-L", ports]));
+        let why = ssh.args(arguments(&target, &node.address.to_string())).args(&self.command).exec();
         Err(Error::new("start ssh").cause(why).hint("install the package openssh-client").into())
     }
 }

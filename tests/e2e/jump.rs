@@ -5,24 +5,26 @@ use std::time::Duration;
 
 use crate::lab::{Lab, Outcome, Shape, asset, until};
 
-/// The operator's machine can't open connections to cp1 and w1.
+/// The operator's machine can't open connections to the nodes.
 const PRIVATE: &str = "table ip private { chain output { type filter hook output priority 0; \
-                       ip daddr { 10.77.0.11, 10.77.0.21 } tcp flags & (syn | ack) == syn drop; }; }";
+                       ip daddr { 10.77.0.11, 10.77.0.21, 10.77.0.22 } tcp flags & (syn | ack) == syn drop; }; }";
 
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn private_nodes_are_managed_through_a_jump_host() {
-    let lab = Lab::up("jump", Shape::of(1, 2));
+    let lab = Lab::up("jump", Shape::of(1, 3));
+    lab.ssh("w2", "sudo hostnamectl set-hostname ubuntu").success();
     lab.run("nft", &[PRIVATE]).success();
     let text = fs::read_to_string(lab.inventory()).expect("an inventory");
-    // w2 is the jump host, and not a node yet.
-    let (text, _) = text.split_once("\n[[node]]\nname = \"w2\"").expect("w2 comes last");
-    let text = text.replace("[ssh]\n", "[ssh]\njump = \"ubuntu@10.77.0.22\"\n");
+    // w2 is added later, and w3 is the jump host.
+    let (text, _) = text.split_once("\n[[node]]\nname = \"w2\"").expect("w2 and w3 come last");
+    let text = text.replace("[ssh]\n", "[ssh]\njump = \"ubuntu@10.77.0.23\"\n");
     fs::write(lab.inventory(), text).expect("written");
     let inventory = lab.inventory().display().to_string();
     lab.kbootstrap(&["up", &inventory, "--yes"]).success();
     only_the_reviewed_plan_of_a_pull_request_runs(&lab, &inventory);
     lab.kbootstrap(&["node", "add", &inventory, "--name", "w2", "--address", "10.77.0.22", "--yes"]).success();
+    assert_eq!(lab.kbootstrap(&["ssh", "-f", &inventory, "w2", "hostname"]).success(), "w2");
     kubectl_uses_a_tunnel(&lab, &inventory);
 }
 
@@ -70,9 +72,9 @@ fn planned(lab: &Lab, inventory: &str) -> (String, String) {
 fn kubectl_uses_a_tunnel(lab: &Lab, inventory: &str) {
     let file = lab.folder().join("admin.kubeconfig").display().to_string();
     let written = lab.kbootstrap(&["kubeconfig", inventory, "--to", &file]);
-    let tunnel = written.stderr.lines().find_map(|line| line.strip_prefix("  ssh "));
+    let tunnel = written.stderr.lines().find_map(|line| line.strip_prefix("  kbootstrap "));
     let tunnel = tunnel.unwrap_or_else(|| panic!("no tunnel: {written}"));
-    let mut ssh = lab.ssh_client().args(tunnel.split(' ')).spawn().expect("ssh starts");
+    let mut ssh = lab.command(env!("CARGO_BIN_EXE_kbootstrap")).args(tunnel.split(' ')).spawn().expect("ssh starts");
     let kubectl = asset("kubernetes-1.30.14", "kubectl");
     let ask = ["--kubeconfig", &file, "--server", "https://127.0.0.1:6443", "get", "nodes", "--no-headers"];
     until("kubectl reaches the API through the tunnel", Duration::from_secs(30), || {

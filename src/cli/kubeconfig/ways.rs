@@ -7,7 +7,7 @@ use tokio::{net::TcpStream, time::timeout};
 
 use crate::{
     api::Way,
-    cli::{Output, reach},
+    cli::Output,
     model::{
         cluster::{API_SERVER_PORT, ClusterSpec, EndpointKind},
         name::{Host, NodeName},
@@ -73,11 +73,11 @@ pub async fn reached(spec: &ClusterSpec, is_ready: impl Fn(&NodeName) -> bool, o
     if answers.contains(&true) {
         return directly(at);
     }
-    let login = reach::target(nodes[at], false, None).arguments();
+    let node = &nodes[at].name;
     let server = format!(" --server https://127.0.0.1:{API_SERVER_PORT}");
     output.warn(&format!(
         "can't reach port {API_SERVER_PORT} of any control plane. If a firewall blocks it, open a tunnel \
-         and leave it running:\n  ssh -N -L {API_SERVER_PORT}:127.0.0.1:{API_SERVER_PORT} {login}\n\
+         and leave it running:\n  kbootstrap ssh -L {API_SERVER_PORT}:127.0.0.1:{API_SERVER_PORT} {node}\n\
          Then pass `{}` to kubectl.",
         server.trim_start()
     ));

@@ -20,8 +20,9 @@ use crate::model::ssh::Agent;
 const DEPTH: usize = 16;
 
 /// The keywords that are read.
-const KEYWORDS: [&str; 10] = [
+const KEYWORDS: [&str; 11] = [
     "hostname",
+    "hostkeyalias",
     "user",
     "port",
     "identityfile",
@@ -186,6 +187,11 @@ impl SshConfig {
             "hostname" => {
                 said.host.get_or_insert_with(|| parse(at, &value.replace("%h", name).to_ascii_lowercase()));
             }
+            "hostkeyalias" if self.skipped.borrow_mut().insert(at.clone()) => {
+                tracing::warn!(
+                    "{at}: kbootstrap ignores `HostKeyAlias`, and looks up the key of {name} by its address"
+                );
+            }
             "user" => {
                 said.user.get_or_insert_with(|| parse(at, value));
             }
@@ -252,7 +258,7 @@ fn located(at: &str, why: &Invalid) -> Invalid {
 }
 
 /// The keyword in lower case and its values. Both are empty for comments and empty lines.
-fn split(line: &str) -> (String, Vec<String>) {
+pub(super) fn split(line: &str) -> (String, Vec<String>) {
     let line = line.trim();
     let end = line.find(|c: char| c.is_whitespace() || c == '=').unwrap_or(line.len());
     let (keyword, rest) = line.split_at(end);

@@ -36,11 +36,6 @@ impl Logins<'_> {
         let default = SshSettings::default();
         let user = given.user.map(|user| user.value).or_else(|| self.sound(span, said.user)).unwrap_or(default.user);
         let port = given.port.and_then(|port| u16::try_from(port.value).ok());
-        // `UserKnownHostsFile` replaces only the first default file, and not even that one if it's `/dev/null`.
-        let known_hosts = || match said.known_hosts.filter(|own| !own.is_empty()) {
-            Some(own) => own.into_iter().chain(self.known_hosts.iter().skip(1).cloned()).collect(),
-            None => self.known_hosts.to_vec(),
-        };
         let agent = match (given.agent.map(|agent| agent.value), said.agent) {
             (Some(false), _) => Agent::Off,
             // The inventory overrides `IdentityAgent none`.
@@ -52,17 +47,31 @@ impl Logins<'_> {
         let mut ssh = SshSettings {
             user,
             port: port.or_else(|| self.sound(span, said.port)).unwrap_or(default.port),
-            keys: given.keys.unwrap_or(said.keys),
+            keys: Vec::new(),
             only_keys: said.only_keys.unwrap_or(default.only_keys),
             agent,
-            known_hosts: given.known_hosts.unwrap_or_else(known_hosts),
+            known_hosts: Vec::new(),
             sudo: given.sudo.map_or(sudo, |mode| mode.value),
             timeout: given.timeout.map_or(default.timeout, |timeout| timeout.value),
             jump: None,
         };
         let hosts = given.jump.or_else(|| self.sound(span, said.jump)).unwrap_or_default();
+        let host = self.sound(span, said.host).unwrap_or_else(|| address.value.clone());
+        let expand = |paths| expand(paths, &address.value, &host, &ssh);
+        let (keys, known_hosts) = (expand(said.keys), expand(said.known_hosts.unwrap_or_default()));
+        // Jump hosts get the inventory's files, but not those that `~/.ssh/config` has for the node.
+        ssh.keys = given.keys.clone().unwrap_or_default();
+        ssh.known_hosts = given.known_hosts.clone().unwrap_or_default();
         ssh.jump = self.jump(span, hosts, &ssh, DEPTH);
-        (self.sound(span, said.host).unwrap_or_else(|| address.value.clone()), ssh)
+        ssh.keys = given.keys.unwrap_or(keys);
+        ssh.known_hosts = given.known_hosts.unwrap_or_else(|| self.with_defaults(known_hosts));
+        (host, ssh)
+    }
+
+    /// `UserKnownHostsFile` replaces only the first default file, and not even that one if it's `/dev/null`.
+    fn with_defaults(&self, own: Vec<PathBuf>) -> Vec<PathBuf> {
+        let defaults = self.known_hosts.iter().skip(usize::from(!own.is_empty()));
+        own.into_iter().chain(defaults.cloned()).collect()
     }
 
     /// The last of these jump hosts, which leads to the node, with those before it. What nobody says about a jump host is as for
@@ -75,10 +84,9 @@ impl Logins<'_> {
                 let hosts = self.sound(span, said.jump).unwrap_or_default();
                 before = self.jump(span, hosts, node, depth - 1);
             }
-            let ssh = SshSettings {
+            let mut ssh = SshSettings {
                 user: given.user.or_else(|| self.sound(span, said.user)).unwrap_or_else(|| node.user.clone()),
                 port: given.port.or_else(|| self.sound(span, said.port)).unwrap_or(22),
-                keys: if said.keys.is_empty() { node.keys.clone() } else { said.keys },
                 only_keys: said.only_keys.unwrap_or(node.only_keys),
                 // The inventory's `agent = false` counts for all machines.
                 agent: said.agent.filter(|_| node.agent != Agent::Off).unwrap_or_else(|| node.agent.clone()),
@@ -86,7 +94,15 @@ impl Logins<'_> {
                 jump: before,
                 ..node.clone()
             };
-            before = Some(Box::new(Jump { host: self.sound(span, said.host).unwrap_or(given.host), ssh }));
+            let host = self.sound(span, said.host).unwrap_or_else(|| given.host.clone());
+            if !said.keys.is_empty() {
+                ssh.keys = expand(said.keys, &given.host, &host, &ssh);
+            }
+            if ssh.known_hosts.is_empty() {
+                let own = expand(said.known_hosts.unwrap_or_default(), &given.host, &host, &ssh);
+                ssh.known_hosts = self.with_defaults(own);
+            }
+            before = Some(Box::new(Jump { host, ssh }));
         }
         before
     }
@@ -101,6 +117,16 @@ impl Logins<'_> {
             }
         }
     }
+}
+
+/// Replaces the tokens of ssh_config(5) that depend on the connection.
+fn expand(paths: Vec<PathBuf>, name: &Host, host: &Host, ssh: &SshSettings) -> Vec<PathBuf> {
+    let tokens: [(&str, &dyn ToString); 5] =
+        [("%h", host), ("%k", name), ("%n", name), ("%p", &ssh.port), ("%r", &ssh.user)];
+    let part = |part: &str| {
+        tokens.iter().fold(part.to_owned(), |text, (token, value)| text.replace(token, &value.to_string()))
+    };
+    paths.iter().map(|path| path.to_string_lossy().split("%%").map(part).collect::<Vec<_>>().join("%").into()).collect()
 }
 
 #[cfg(test)]
@@ -185,6 +211,18 @@ mod tests {
         let ssh = login(config, "jump = \"bastion\"\nkey = \"/key\"", "").unwrap().1;
         assert_eq!(ssh.keys, [PathBuf::from("/key")]);
         assert_eq!(ssh.jump.unwrap().ssh.keys, [PathBuf::from("/jump")]);
+    }
+
+    #[test]
+    fn files_in_the_ssh_config_belong_to_their_host() {
+        let config = "Host cp1\nHostName 10.0.0.9\nIdentityFile /%r@%n%%\nUserKnownHostsFile /%h:%p\nProxyJump bastion";
+        let ssh = login(config, "user = \"me\"", "").unwrap().1;
+        assert_eq!(
+            [&ssh.keys[0], &ssh.known_hosts[0]].map(|path| path.to_str().unwrap()),
+            ["/me@cp1%", "/10.0.0.9:22"]
+        );
+        let bastion = ssh.jump.unwrap().ssh;
+        assert!(bastion.keys.is_empty() && bastion.known_hosts[0].ends_with(".ssh/known_hosts"), "{bastion:?}");
     }
 
     #[test]

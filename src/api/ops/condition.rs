@@ -53,6 +53,9 @@ pub struct Expected<'a> {
     pub members: usize,
 }
 
+/// The name of the condition about etcd and the other components of control planes.
+pub const STATIC_PODS: &str = "static-pods";
+
 /// The conditions that the API alone can answer.
 pub fn conditions(live: &Live, expected: Expected<'_>) -> Vec<Condition> {
     vec![nodes(live, expected), static_pods(live, expected), daemon_sets(live), coredns(live)]
@@ -90,7 +93,7 @@ fn static_pods(live: &Live, expected: Expected<'_>) -> Condition {
             }
         }
     }
-    Condition::of("static-pods", &missing, || format!("{} on each of {}", version, plural(expected)))
+    Condition::of(STATIC_PODS, &missing, || format!("{} on each of {}", version, plural(expected)))
 }
 
 fn plural(expected: Expected<'_>) -> String {

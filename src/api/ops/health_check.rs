@@ -6,7 +6,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{
     ActionError,
-    condition::{Condition, Expected, conditions, etcd_condition},
+    condition::{Condition, Expected, STATIC_PODS, conditions, etcd_condition},
     etcd, probe,
     session::Session,
     waiting::Waiting,
@@ -21,16 +21,22 @@ pub(super) async fn run(
     expected: Expected<'_>,
     image: Option<&str>,
     until: Instant,
-    waiting: Waiting<'_>,
+    mut waiting: Waiting<'_>,
 ) -> Result<Vec<String>, ActionError> {
     const WHAT: &str = "confirm that the cluster is healthy";
-    let mut all = by_api(session, expected, until, waiting).await.map_err(ActionError::of(WHAT))?;
-    all.push(by_etcd(session, expected, until).await);
-    if let Some(image) = image
-        && all.iter().all(|condition| condition.holds)
-    {
-        all.push(probe::probe(session, expected.nodes, image).await);
+    // The kubelet first checks a static pod up to 20 s after its start. The test pods can run in the meantime.
+    let can_probe = |condition: &Condition| condition.holds || condition.name == STATIC_PODS;
+    let holds = |condition: &Condition| condition.holds;
+    let mut all = by_api(session, expected, can_probe, until, &mut waiting).await.map_err(ActionError::of(WHAT))?;
+    let mut probed = None;
+    if all.iter().all(can_probe) {
+        if let Some(image) = image {
+            probed = Some(probe::probe(session, expected.nodes, image).await);
+        }
+        all = by_api(session, expected, holds, until, &mut waiting).await.map_err(ActionError::of(WHAT))?;
     }
+    all.push(by_etcd(session, expected, until).await);
+    all.extend(probed);
     let lines = |holds: bool| -> Vec<String> {
         let chosen = all.iter().filter(|condition| condition.holds == holds);
         chosen.map(ToString::to_string).collect()
@@ -46,19 +52,20 @@ pub(super) async fn run(
     Err(ActionError::new(WHAT, cause).details(missing).hint("run `kbootstrap status` to see whether it recovers"))
 }
 
-/// The conditions from the API: returns as soon as all hold, or at the time limit.
+/// The conditions from the API: returns as soon as all are good enough, or at the time limit.
 async fn by_api(
     session: &Session,
     expected: Expected<'_>,
+    is_enough: fn(&Condition) -> bool,
     until: Instant,
-    mut waiting: Waiting<'_>,
+    waiting: &mut Waiting<'_>,
 ) -> Result<Vec<Condition>, KubeError> {
     let read = || session.call(|client| async move { view::view(&client, &[]).await });
     let mut live = read().await?;
     let mut watch = None;
     loop {
         let all = conditions(&live, expected);
-        if all.iter().all(|condition| condition.holds) {
+        if all.iter().all(is_enough) {
             return Ok(all);
         }
         let watch = match &mut watch {

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{
     ActionError,
-    condition::{Condition, Expected, etcd_condition},
+    condition::{Condition, Expected, STATIC_PODS, etcd_condition},
     divert::Fleet,
     session::Session,
     waiting::Waiting,
@@ -178,7 +178,7 @@ fn static_condition(pods: &[Pod], wanted: &Settle, well: &[&str]) -> Condition {
             }
         }
     }
-    Condition::of("static-pods", &missing, || version.clone().unwrap_or_default())
+    Condition::of(STATIC_PODS, &missing, || version.clone().unwrap_or_default())
 }
 
 /// What the node's own components report: the etcd member, the API server, and the others.

@@ -83,7 +83,8 @@ impl Status {
     async fn watch(&self, output: &Output) -> Result<ExitStatus, Failure> {
         let connector = Arc::new(Reuse::new(reach::connector()));
         let access = Access::new(&self.machines, connector.clone())?;
-        let screen = (output.format() == Format::Human && stdout().is_terminal()).then(Screen::default);
+        let screen =
+            (output.format() == Format::Human && stdout().is_terminal() && !console::is_dumb()).then(Screen::default);
         let mut last = String::new();
         loop {
             let (seen, _, shown) = look(&access).await;

@@ -122,7 +122,7 @@ impl Operator for Terminal<'_> {
         let screen = match self.output.format() {
             Format::Json => Screen::Json,
             Format::Human if self.output.is_quiet() => Screen::Quiet(Titles::of(plan)),
-            Format::Human if stderr().is_terminal() => {
+            Format::Human if stderr().is_terminal() && !console::is_dumb() => {
                 Screen::Bars(Box::new(Bars::new(plan, expected(plan), self.output.paint_messages())))
             }
             Format::Human => Screen::Lines(Titles::of(plan)),

@@ -7,7 +7,7 @@ use clap::{Args, ValueHint};
 use super::{Format, Inventory, Output, open, reach};
 use crate::{
     engine::Failure,
-    error::ExitStatus,
+    error::{Error, ExitStatus},
     model::node::NodeSpec,
     shell,
     transport::{self, Limits, Script, TransportError},
@@ -55,6 +55,10 @@ impl Exec {
         self.inventory.for_changes()?;
         let mut nodes = open::nodes(&spec, &self.on, &self.inventory)?;
         nodes.retain(|node| if node.is_control_plane() { !self.workers } else { !self.control_planes });
+        if nodes.is_empty() {
+            let error = Error::new("run the command").cause("the inventory has no workers");
+            return Err(error.hint("leave out --workers").exit(ExitStatus::Usage).into());
+        }
         let password = open::sudo_password(&spec, &self.inventory)?;
         let connector = reach::connector();
         let script = Script::new(shell::wrap(&self.text()));

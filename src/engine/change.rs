@@ -239,7 +239,7 @@ impl Change<'_> {
             let told = |notice: &&Notice| notice.node.is_none() && notice.text.ends_with(reason.as_str());
             survey.plan.notices.iter().filter(|notice| !told(notice)).for_each(|notice| self.operator.note(notice));
             return Err(Error::new("start")
-                .cause(format!("it is unknown whether a cluster is running: {reason}"))
+                .cause(format!("the cluster's state is unknown: {reason}"))
                 .hint(
                     "start the control planes, then run the same command again; if one is gone for good and there never was a \
                      cluster, put a bare machine in its place",

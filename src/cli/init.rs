@@ -45,9 +45,9 @@ pub struct Init {
     #[arg(value_name = "MACHINE", required_unless_present = "from")]
     machines: Vec<Machine>,
 
-    /// Translate another tool's file instead, without connecting. TOOL is terraform, ansible or k0sctl
+    /// Translate another tool's file instead. TOOL is terraform, ansible, k0sctl, vagrant or multipass
     #[arg(long, value_names = ["TOOL", "FILE"], num_args = 2, action = ArgAction::Set)]
-    #[arg(conflicts_with_all = ["machines", "key", "accept_new_host_keys"])]
+    #[arg(conflicts_with = "machines")]
     from: Vec<String>,
 
     /// Inventory to write
@@ -66,6 +66,10 @@ pub struct Init {
     #[arg(long, value_name = "FILE")]
     key: Option<PathBuf>,
 
+    /// Connect through this jump host, as [USER@]HOST[:PORT]
+    #[arg(long, short = 'J', value_name = "MACHINE")]
+    jump: Option<String>,
+
     /// Accept and record unknown SSH host keys; changed keys are always refused
     #[arg(long)]
     accept_new_host_keys: bool,
@@ -78,10 +82,11 @@ impl Init {
             let error = self.failed("the file already exists").exit(ExitStatus::Usage);
             return Err(error.hint("edit it, or write another file with --inventory").into());
         }
-        let (new, warnings) = match self.from.as_slice() {
-            [tool, file] => import(tool, file)?,
-            _ => self.propose().await?,
-        };
+        let mut new = self.given()?;
+        let mut warnings = new.notes.clone();
+        if !new.has_roles() {
+            warnings.extend(self.propose(&mut new).await?);
+        }
         File::create_new(&self.inventory)
             .and_then(|mut file| file.write_all(self.text(&new).as_bytes()))
             .map_err(|why| self.failed(why.to_string()))?;
@@ -108,22 +113,38 @@ impl Init {
         new.text(&name, release.kubernetes)
     }
 
-    /// Proposes a cluster of the machines, with warnings.
-    async fn propose(&self) -> Result<(NewInventory, Vec<String>), Failure> {
-        let home = std::env::home_dir();
-        let key = self.key.as_ref().map(|key| portable(key, home.as_deref()));
-        let machine = |(at, machine): (usize, &Machine)| NewMachine {
-            // Names, roles and IPs are placeholders until the machines have answered.
-            name: format!("machine{at}"),
+    /// The machines of the command line, or of another tool's file.
+    fn given(&self) -> Result<NewInventory, Error> {
+        let machine = |machine: &Machine| NewMachine {
             address: machine.address.to_string(),
-            role: if at == 0 { Role::ControlPlane.to_string() } else { Role::Worker.to_string() },
-            zone: None,
-            node_ip: Some(format!("192.0.2.{at}")),
-            login: Login { user: machine.user.as_ref().map(ToString::to_string), port: machine.port, key: key.clone() },
+            login: Login {
+                user: machine.user.as_ref().map(ToString::to_string),
+                port: machine.port,
+                ..Login::default()
+            },
+            ..NewMachine::default()
         };
-        let machines = self.machines.iter().enumerate().map(machine).collect();
-        let mut new = NewInventory { machines, ..NewInventory::default() };
-        let seen = self.observe(&new, home).await?;
+        let mut new = match self.from.as_slice() {
+            [tool, file] => import(tool, file)?,
+            _ => NewInventory { machines: self.machines.iter().map(machine).collect(), ..NewInventory::default() },
+        };
+        let key = self.key.as_ref().map(|key| portable(key, std::env::home_dir().as_deref()));
+        for NewMachine { login, .. } in &mut new.machines {
+            login.key = key.clone().or(login.key.take());
+            login.jump = self.jump.clone().or(login.jump.take());
+        }
+        Ok(new)
+    }
+
+    /// Proposes names and roles for the machines. Returns warnings.
+    async fn propose(&self, new: &mut NewInventory) -> Result<Vec<String>, Failure> {
+        // These are placeholders until the machines have answered.
+        for (at, machine) in new.machines.iter_mut().enumerate() {
+            machine.name = format!("machine{at}");
+            machine.role = if at == 0 { Role::ControlPlane } else { Role::Worker }.to_string();
+            machine.node_ip = Some(format!("192.0.2.{at}"));
+        }
+        let (nodes, seen) = self.observe(new).await?;
         let zones = propose::zones(&seen);
         let facts: Vec<Facts> = seen.into_iter().map(|seen| seen.facts).collect();
         let roles = propose::roles(&facts, &zones);
@@ -131,19 +152,20 @@ impl Init {
             machine.name.clone_from(&facts[at].identity.hostname);
             machine.role = roles[at].to_string();
             machine.zone = zones[at].as_ref().map(ToString::to_string);
-            machine.node_ip = propose::node_ip(&self.machines[at].address, at, &facts).map(|ip| ip.to_string());
+            machine.node_ip = propose::node_ip(&nodes[at].address, at, &facts).map(|ip| ip.to_string());
         }
         let mut warnings = propose::warnings(&facts);
         for Rename { machine, why, to } in propose::renames(&facts) {
-            let address = &self.machines[machine].address;
+            let address = &nodes[machine].address;
             warnings.push(format!("{address}: {why}; `kbootstrap up` renames the machine to {to}"));
             new.machines[machine].name = to;
         }
-        Ok((new, warnings))
+        Ok(warnings)
     }
 
     /// Observes the machines, with the SSH settings that `up` will find in the inventory.
-    async fn observe(&self, new: &NewInventory, home: Option<PathBuf>) -> Result<Vec<Seen>, Failure> {
+    async fn observe(&self, new: &NewInventory) -> Result<(Vec<NodeSpec>, Vec<Seen>), Failure> {
+        let home = std::env::home_dir();
         let name = format!("{} (not written yet)", self.inventory.display());
         let places = Places { folder: self.inventory.parent().map(Path::to_path_buf).unwrap_or_default(), home };
         let spec = inventory::parse(&name, &self.text(new), &places);
@@ -168,7 +190,7 @@ impl Init {
             }
         }
         if errors.is_empty() {
-            return Ok(all);
+            return Ok((spec.nodes, all));
         }
         let why = format!("{} of {} machines can't be inspected", errors.len(), spec.nodes.len());
         let error = self.failed(why).details(errors).exit(ExitStatus::Partial);
@@ -184,19 +206,17 @@ impl Init {
     }
 }
 
-/// Translates the file of another tool. Its notes are also the warnings.
-fn import(tool: &str, file: &str) -> Result<(NewInventory, Vec<String>), Error> {
+/// Translates the file of another tool.
+fn import(tool: &str, file: &str) -> Result<NewInventory, Error> {
     let failed = || Error::new(format!("import {file}")).exit(ExitStatus::Usage);
     let text = fs::read_to_string(file).map_err(|why| failed().cause(why))?;
-    let new = inventory::import(tool, &text).map_err(|why| {
+    inventory::import(tool, &text).map_err(|why| {
         let error = failed().cause(why.message());
         match why.way_out() {
             Some(hint) => error.hint(hint),
             None => error,
         }
-    })?;
-    let notes = new.notes.clone();
-    Ok((new, notes))
+    })
 }
 
 /// The name of a new cluster. kubectl's contexts are named after clusters, so two clusters should have different names.

@@ -2,10 +2,12 @@
 
 mod ansible;
 mod k0sctl;
+mod multipass;
 mod terraform;
+mod vagrant;
 
-use serde::de::DeserializeOwned;
-use serde_yaml_ng::Mapping;
+use serde::de::{Deserialize, DeserializeOwned};
+use serde_yaml_ng::{Deserializer, Mapping, Value};
 
 use super::new::NewInventory;
 use crate::diag::Problem;
@@ -24,12 +26,17 @@ pub fn import(tool: &str, text: &str) -> Result<NewInventory, Invalid> {
         "ansible" => ansible::read(text)?,
         "k0sctl" => k0sctl::read(text)?,
         "terraform" => terraform::read(text)?,
+        "multipass" => multipass::read(text)?,
+        "vagrant" => vagrant::read(text)?,
         _ => {
             let why = format!("`{}` files can't be imported", tool.escape_debug());
-            return Err(Invalid::new(why).hint("use terraform, ansible or k0sctl, or pass the machines' addresses"));
+            return Err(Invalid::new(why)
+                .hint("use terraform, ansible, k0sctl, vagrant or multipass, or pass the machines' addresses"));
         }
     };
-    add_names(&mut new);
+    if new.has_roles() {
+        add_names(&mut new);
+    }
     Ok(new)
 }
 
@@ -57,9 +64,21 @@ fn add_names(new: &mut NewInventory) {
     }
 }
 
-/// Reads a mapping from YAML or JSON.
+/// Reads a mapping from JSON, or from the first document of YAML.
 fn parse(text: &str) -> Result<Mapping, Invalid> {
-    serde_yaml_ng::from_str(text).map_err(|why| Invalid::new(why.to_string()))
+    let first = Deserializer::from_str(text).next().map_or(Ok(Value::Null), Value::deserialize);
+    let merged = first.and_then(|mut value| value.apply_merge().map(|()| value));
+    merged.and_then(serde_yaml_ng::from_value).map_err(|why| Invalid::new(why.to_string()))
+}
+
+/// A jump host as inventories have it.
+fn jump_host(user: Option<String>, host: &str, port: Option<u16>) -> String {
+    let user = user.map(|user| user + "@").unwrap_or_default();
+    match port {
+        Some(port) if host.contains(':') => format!("{user}[{host}]:{port}"),
+        Some(port) => format!("{user}{host}:{port}"),
+        None => user + host,
+    }
 }
 
 /// Takes a value out of a mapping. If it has another type, it stays there, and becomes a note.

@@ -33,6 +33,8 @@ pub struct Login {
     pub port: Option<u16>,
     /// A private key file.
     pub key: Option<String>,
+    /// A jump host.
+    pub jump: Option<String>,
 }
 
 /// What most clusters need besides Kubernetes.
@@ -48,6 +50,11 @@ impl NewInventory {
         if !self.notes.contains(&note) {
             self.notes.push(note);
         }
+    }
+
+    /// Whether any machine has a role.
+    pub fn has_roles(&self) -> bool {
+        self.machines.iter().any(|machine| !machine.role.is_empty())
     }
 
     /// The text of the file.
@@ -115,6 +122,7 @@ impl Login {
             user: shared.user.filter(|user| other.user.as_ref() == Some(user)),
             port: shared.port.filter(|port| other.port == Some(*port)),
             key: shared.key.filter(|key| other.key.as_ref() == Some(key)),
+            jump: shared.jump.filter(|jump| other.jump.as_ref() == Some(jump)),
         };
         logins.reduce(common).unwrap_or_default()
     }
@@ -125,10 +133,12 @@ impl Login {
         let user = self.user.as_deref().filter(|_| shared.user.is_none());
         let port = self.port.filter(|_| shared.port.is_none());
         let key = self.key.as_deref().filter(|_| shared.key.is_none());
+        let jump = self.jump.as_deref().filter(|_| shared.jump.is_none());
         let pairs = [
             ("user", user.map(Value::from)),
             ("port", port.map(|port| Value::from(i64::from(port)))),
             ("key", key.map(Value::from)),
+            ("jump", jump.map(Value::from)),
         ];
         pairs.into_iter().filter_map(|(key, value)| Some((key, value?)))
     }

@@ -52,10 +52,12 @@ fn import_errors_are_reported_in_the_new_file() {
 fn nothing_is_overwritten_or_guessed() {
     for (command, reason) in [
         ("init 10.0.0.1 -f valid/smallest.toml", "the file already exists"),
-        ("init --from helm import/k0sctl.yaml", "use terraform, ansible or k0sctl"),
+        ("init --from helm import/k0sctl.yaml", "use terraform, ansible, k0sctl"),
         ("init --from k0sctl import/kubespray.yaml", "it has no list `spec.hosts`"),
         ("init --from terraform import/k0sctl.yaml", "it has no output `nodes`"),
         ("init --from ansible import/k0sctl.yaml", "it has no hosts"),
+        ("init --from vagrant import/k0sctl.yaml", "it has no VMs"),
+        ("init --from multipass import/k0sctl.yaml", "it has no running VMs"),
         ("init --from ansible nowhere.ini", "No such file"),
         ("init --from ansible import/kubespray.ini 10.0.0.1", "cannot be used with"),
         ("init 10.0.0.1:ssh", "`ssh` is not a port number"),

@@ -4,12 +4,19 @@ use std::collections::BTreeMap;
 
 use serde_yaml_ng::{Mapping, Value};
 
-use super::{RUNS_PODS, note_rest, parse, take};
+use super::{RUNS_PODS, jump_host, note_rest, parse, take};
 use crate::inventory::new::{Login, NewInventory, NewMachine};
 use crate::model::invalid::Invalid;
 
 /// How deep groups can be nested. It also ends the search if groups contain each other.
 const DEPTH: u8 = 8;
+
+/// kubespray's names of the groups, its former ones, and those of many tutorials.
+const CONTROL_PLANES: [&str; 3] = ["kube_control_plane", "kube-master", "masters"];
+const WORKERS: [&str; 3] = ["kube_node", "kube-node", "workers"];
+
+/// kubespray connects through the host with this name.
+const BASTION: &str = "bastion";
 
 /// An inventory in either format.
 #[derive(Default)]
@@ -36,9 +43,18 @@ pub fn read(text: &str) -> Result<NewInventory, Invalid> {
         all.add_children(None, parse(text)?);
     }
     let mut new = NewInventory::default();
-    for (host, own) in &all.hosts {
+    let jump = all.hosts.iter().find(|(host, _)| host == BASTION).map(|(host, own)| {
+        let mut vars = all.vars(host, own);
+        let address: String = take(&mut vars, "ansible_host").unwrap_or_else(|| host.clone());
+        jump_host(take(&mut vars, "ansible_user"), &address, take(&mut vars, "ansible_port"))
+    });
+    for (host, own) in all.hosts.iter().filter(|(host, _)| host != BASTION) {
+        if host.contains('[') {
+            let why = Invalid::new(format!("`{}` is a range of hosts", host.escape_debug()));
+            return Err(why.hint("import the output of `ansible-inventory --list --yaml` instead"));
+        }
         let is_in = |group: &str| all.contains(group, host, DEPTH);
-        let role = match (is_in("kube_control_plane"), is_in("kube_node")) {
+        let role = match (CONTROL_PLANES.into_iter().any(is_in), WORKERS.into_iter().any(is_in)) {
             (true, pods) => {
                 if pods {
                     new.note(RUNS_PODS.to_owned());
@@ -54,9 +70,7 @@ pub fn read(text: &str) -> Result<NewInventory, Invalid> {
         if role == "worker" && is_in("etcd") {
             new.note(format!("{host} is in the group etcd, but etcd will run on the control planes"));
         }
-        let groups = all.groups.iter().filter(|(group, _)| *group == "all" || is_in(group));
-        let mut vars: Mapping = groups.flat_map(|(_, group)| group.vars.clone()).collect();
-        vars.extend(own.clone());
+        let mut vars = all.vars(host, own);
         new.machines.push(NewMachine {
             name: host.clone(),
             address: take(&mut vars, "ansible_host").unwrap_or_else(|| host.clone()),
@@ -67,6 +81,7 @@ pub fn read(text: &str) -> Result<NewInventory, Invalid> {
                 user: take(&mut vars, "ansible_user"),
                 port: take(&mut vars, "ansible_port"),
                 key: take(&mut vars, "ansible_ssh_private_key_file"),
+                jump: jump.clone(),
             },
         });
         note_rest(&mut new, "", &vars);
@@ -97,6 +112,23 @@ impl Inventory {
         let Some(group) = self.groups.get(group) else { return false };
         let in_child = |child: &String| self.contains(child, host, depth - 1);
         group.hosts.iter().any(|name| name == host) || depth > 0 && group.children.iter().any(in_child)
+    }
+
+    /// The variables of a host. As in Ansible, its own override those of its groups, which override those of their parents.
+    fn vars(&self, host: &str, own: &Mapping) -> Mapping {
+        let has_host = |name: &&String| *name == "all" || self.contains(name, host, DEPTH);
+        let mut groups: Vec<&String> = self.groups.keys().filter(has_host).collect();
+        groups.sort_by_key(|name| self.level(name, DEPTH));
+        groups.into_iter().flat_map(|name| self.groups[name].vars.clone()).chain(own.clone()).collect()
+    }
+
+    /// How far a group is below `all`.
+    fn level(&self, name: &String, depth: u8) -> u8 {
+        if name == "all" || depth == 0 {
+            return 0;
+        }
+        let parents = self.groups.iter().filter(|(_, group)| group.children.contains(name));
+        1 + parents.map(|(parent, _)| self.level(parent, depth - 1)).max().unwrap_or(0)
     }
 
     /// Adds groups in YAML.
@@ -143,4 +175,17 @@ fn variable(text: &str) -> Option<(Value, Value)> {
     let (name, value) = text.split_once('=')?;
     let value = value.trim();
     Some((name.trim().into(), serde_yaml_ng::from_str(value).unwrap_or_else(|_| value.into())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_nearest_group_decides() {
+        let text = "[masters]\ncp1\n[masters:vars]\nansible_user=right\n[site:children]\nmasters\n\
+                    [site:vars]\nansible_user=wrong\n[access]\ncp1\n[access:vars]\nansible_port=1\n[all:vars]\nansible_port=2";
+        let login = read(text).unwrap().machines.remove(0).login;
+        assert_eq!((login.user.as_deref(), login.port), (Some("right"), Some(1)));
+    }
 }

@@ -2,7 +2,7 @@
 
 use serde_yaml_ng::Mapping;
 
-use super::{RUNS_PODS, note_rest, parse, take};
+use super::{RUNS_PODS, jump_host, note_rest, parse, take};
 use crate::inventory::new::{Login, NewInventory, NewMachine};
 use crate::model::invalid::Invalid;
 
@@ -21,13 +21,22 @@ pub fn read(text: &str) -> Result<NewInventory, Invalid> {
         }
         let ssh = take(&mut host, "ssh").or_else(|| take(&mut host, "openSSH"));
         let mut ssh: Mapping = ssh.unwrap_or_default();
+        let mut bastion: Mapping = take(&mut ssh, "bastion").unwrap_or_default();
+        let jump = take::<String>(&mut bastion, "address")
+            .map(|host| jump_host(take(&mut bastion, "user"), &host, take(&mut bastion, "port")));
+        note_rest(&mut new, "spec.hosts.ssh.bastion.", &bastion);
         new.machines.push(NewMachine {
             name: take(&mut host, "hostname").unwrap_or_default(),
             address: take(&mut ssh, "address").unwrap_or_default(),
             role: if role == "worker" { role } else { "control-plane".to_owned() },
             zone: None,
             node_ip: take(&mut host, "privateAddress"),
-            login: Login { user: take(&mut ssh, "user"), port: take(&mut ssh, "port"), key: take(&mut ssh, "keyPath") },
+            login: Login {
+                user: take(&mut ssh, "user"),
+                port: take(&mut ssh, "port"),
+                key: take(&mut ssh, "keyPath"),
+                jump,
+            },
         });
         note_rest(&mut new, "spec.hosts.ssh.", &ssh);
         note_rest(&mut new, "spec.hosts.", &host);

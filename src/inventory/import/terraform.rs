@@ -21,7 +21,12 @@ pub fn read(text: &str) -> Result<NewInventory, Invalid> {
             role: take(&mut node, "role").unwrap_or_default(),
             zone: take(&mut node, "zone"),
             node_ip: take(&mut node, "node_ip"),
-            login: Login { user: take(&mut node, "user"), port: take(&mut node, "port"), key: take(&mut node, "key") },
+            login: Login {
+                user: take(&mut node, "user"),
+                port: take(&mut node, "port"),
+                key: take(&mut node, "key"),
+                jump: take(&mut node, "jump"),
+            },
         });
         note_rest(&mut new, "nodes.", &node);
     }

@@ -10,12 +10,19 @@ pub struct FactError {
     pub problem: String,
     /// What the operator can do about it.
     pub hint: Option<String>,
+    /// The node changed while it was read, so another attempt may work.
+    pub is_transient: bool,
 }
 
 impl FactError {
     /// An error without a hint.
     pub fn new(domain: impl Into<String>, problem: impl Into<String>) -> Self {
-        Self { domain: domain.into(), problem: problem.into(), hint: None }
+        Self { domain: domain.into(), problem: problem.into(), hint: None, is_transient: false }
+    }
+
+    /// Marks it as transient.
+    pub fn transient(self) -> Self {
+        Self { is_transient: true, ..self }
     }
 
     /// Adds a hint.

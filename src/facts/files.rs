@@ -100,6 +100,7 @@ pub fn parse(sections: &Sections<'_>, wanted: &Wanted) -> Result<BTreeMap<String
 fn changed(path: &str) -> FactError {
     FactError::new(path, "it changed while it was being read")
         .hint("run the same command again; another program is changing the node")
+        .transient()
 }
 
 /// The output of `find` for one path.
@@ -133,11 +134,12 @@ fn contents(sections: &Sections<'_>, wanted: &Wanted, records: &[Record<'_>]) ->
     let Some(section) = sections.get(DIGESTS) else {
         return Ok(Contents::new());
     };
+    // A file may have been deleted or may have grown since it was listed.
     if section.code != 0 {
-        return Err(FactError::new("files", String::from_utf8_lossy(section.out).trim()));
+        return Err(FactError::new("files", String::from_utf8_lossy(section.out).trim()).transient());
     }
     let mut rest = match sections.get(CONTENTS) {
-        Some(section) => section.succeeded("files")?,
+        Some(section) => section.succeeded("files").map_err(FactError::transient)?,
         None => &[],
     };
     let listing = String::from_utf8_lossy(section.out);
@@ -167,7 +169,9 @@ fn contents(sections: &Sections<'_>, wanted: &Wanted, records: &[Record<'_>]) ->
     }
     match rest {
         [] => Ok(contents),
-        _ => Err(FactError::new("files", "the node sent more than requested").hint("run the same command again")),
+        _ => Err(FactError::new("files", "the node sent more than requested")
+            .hint("run the same command again")
+            .transient()),
     }
 }
 

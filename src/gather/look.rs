@@ -5,6 +5,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
+use tokio::time::{Instant, sleep};
 use zeroize::Zeroizing;
 
 use super::{answer, ask::Ask, script};
@@ -17,6 +18,9 @@ use crate::{
 /// The largest answer. Forty files of 256 KiB would be 14 MiB; most answers are below 100 KiB.
 const LIMITS: Limits = Limits { stdout: 16 << 20, stderr: 64 << 10, timeout: Duration::from_secs(30) };
 
+/// How long to retry if files change while they are read. An interrupted run may still be working on the node.
+const CHANGING: Duration = Duration::from_secs(3);
+
 /// The result of one observation.
 #[derive(Debug)]
 pub struct Looked {
@@ -24,22 +28,28 @@ pub struct Looked {
     pub secrets: SeenSecrets,
 }
 
-/// Observes a node once: all facts and an answer to every read, or [`Observation::Unknown`] with the reason.
+/// Observes a node: all facts and an answer to every read, or [`Observation::Unknown`] with the reason.
 pub async fn look(node: &dyn Observe, ask: &Ask) -> Looked {
     let nonce = format!("{:032x}", rand::random::<u128>());
     let script = Script::new(script::compile(ask, &nonce));
-    let asked = SystemTime::now();
-    let output = match node.observe(&script, LIMITS).await {
-        Ok(output) => output,
-        Err(error) => return Looked::unreached(&error),
-    };
-    let answered = SystemTime::now();
-    match understand(output, &nonce, ask) {
-        Ok((mut seen, secrets, reading)) => {
-            seen.facts.clock.offset_s = Some(reading.offset_s(unix(asked), unix(answered)));
-            Looked { observation: Observation::Seen(Box::new(seen)), secrets }
+    let mut until = None;
+    loop {
+        let asked = SystemTime::now();
+        let output = match node.observe(&script, LIMITS).await {
+            Ok(output) => output,
+            Err(error) => return Looked::unreached(&error),
+        };
+        let (answered, now) = (SystemTime::now(), Instant::now());
+        match understand(output, &nonce, ask) {
+            Ok((mut seen, secrets, reading)) => {
+                seen.facts.clock.offset_s = Some(reading.offset_s(unix(asked), unix(answered)));
+                return Looked { observation: Observation::Seen(Box::new(seen)), secrets };
+            }
+            Err(error) if error.is_transient && now < *until.get_or_insert(now + CHANGING) => {
+                sleep(CHANGING / 10).await
+            }
+            Err(error) => return Looked::unknown(&error, error.hint.clone()),
         }
-        Err(error) => Looked::unknown(&error, error.hint.clone()),
     }
 }
 

@@ -57,3 +57,16 @@ fn all_problems_are_shown_at_once() {
     assert!(ran.stdout.contains(" CPU; a control-plane needs 2"), "{ran}");
     assert!(cluster.written().iter().all(|path| !path.contains("runs")), "nothing was run");
 }
+
+/// Replaces `sha256sum`: the first time, a file is gone.
+const RACE: &str = r#"if [ "$1" = -- ] && mkdir /etc/raced 2> /dev/null; then set -- "$@" /gone; fi
+exec /usr/bin/sha256sum "$@""#;
+
+#[test]
+fn a_node_that_changes_is_read_again() {
+    let mut cluster = Cluster::new();
+    cluster.add(Machine::control_plane("cp1").program("sha256sum", RACE));
+    let ran = cluster.run(&["plan", INVENTORY]).to_string();
+    assert!(ran.contains("packages.install") && !ran.contains("can't read files"), "{ran}");
+    assert_eq!(cluster.run(&["exec", INVENTORY, "--", "test -d /etc/raced"]).code, Some(0));
+}

@@ -15,7 +15,7 @@ if [ -n "$kb_same_etcd" ]; then
   for kb_name in etcd-server etcd-peer etcd-healthcheck-client; do kubeadm certs renew "$kb_name" > /dev/null; done
 fi
 # kubeadm copies all of etcd's data for each upgrade, and never deletes it. kbootstrap has taken a snapshot.
-rm -rf /etc/kubernetes/tmp/kubeadm-backup-etcd-*
+find /etc/kubernetes -path '/etc/kubernetes/tmp/kubeadm-backup-etcd-*' -prune -newer "$kb_stamp" -exec rm -rf {} +
 
 # kubeadm writes the pause image into kubelet's flags at init and join, and never updates it. With the old image there,
 # kubelet's garbage collection would keep that one and delete the one in use.

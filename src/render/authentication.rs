@@ -24,7 +24,7 @@ pub fn configuration(oidc: &OidcSpec) -> Value {
             // `kubeadm:cluster-admins`.
             "userValidationRules": [
                 {
-                    "expression": "!user.username.matches('^(system|kubeadm):')",
+                    "expression": "!user.username.matches('^(system:|kubeadm:|kube-apiserver-kubelet-client$)')",
                     "message": "this name is reserved for Kubernetes",
                 },
                 {

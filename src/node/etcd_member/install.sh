@@ -8,6 +8,8 @@ id -u "$kb_service_user" > /dev/null 2>&1 ||
 chmod 711 /var/lib/kbootstrap
 
 if [ ! -x "$kb_programs/etcd" ]; then
+  # In an upgrade, containerd has just restarted. If it doesn't answer in time, the pull shows why.
+  kb_until 60 0.5 crictl version > /dev/null 2>&1 || :
   crictl inspecti -q "$kb_image" > /dev/null 2>&1 || crictl pull "$kb_image" > /dev/null
   kb_mount_image "$kb_image"
   rm -rf "$kb_programs.part"

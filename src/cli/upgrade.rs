@@ -182,7 +182,7 @@ impl Upgrade {
 /// How long one upgrade takes in the lab, where pods stop within seconds.
 fn usual_seconds(spec: &ClusterSpec, at_once: MaxUnavailable) -> f64 {
     let workers = spec.workers().count();
-    (30 + 90 * spec.control_planes().count() + 30 * workers.div_ceil(at_once.of(workers))) as f64
+    (30 + 120 * spec.control_planes().count() + 30 * workers.div_ceil(at_once.of(workers))) as f64
 }
 
 /// All upgrades of a way, and how long they take.

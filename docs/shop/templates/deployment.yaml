@@ -41,10 +41,12 @@ spec:
             - name: http
               containerPort: 8080
           readinessProbe:
+            timeoutSeconds: 5
             httpGet:
               path: /
               port: http
           livenessProbe:
+            timeoutSeconds: 5
             httpGet:
               path: /
               port: http

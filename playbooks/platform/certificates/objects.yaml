@@ -157,6 +157,8 @@ spec:
             - name: health
               containerPort: 9403
           livenessProbe:
+            timeoutSeconds: 5
+            failureThreshold: 12
             httpGet:
               path: /livez
               port: health
@@ -408,10 +410,13 @@ spec:
             - name: health
               containerPort: 6080
           readinessProbe:
+            timeoutSeconds: 5
             httpGet:
               path: /healthz
               port: health
           livenessProbe:
+            timeoutSeconds: 5
+            failureThreshold: 12
             httpGet:
               path: /livez
               port: health

@@ -143,6 +143,8 @@ spec:
             - --providers.kubernetesIngressNGINX.controllerClass=traefik.io/ingress-controller
             - --providers.kubernetesIngressNGINX.watchIngressWithoutClass=true
             - --providers.kubernetesIngressNGINX.publishService=kube-system/traefik
+            # Otherwise, anyone who may create an Ingress could publish other namespaces' services.
+            - --providers.kubernetesIngressNGINX.disableSvcExternalName=true
             # After so many seconds, requests for pods on a failed node go to other pods. The default is a minute.
             - --providers.kubernetesIngressNGINX.proxyConnectTimeout=5
             - --providers.kubernetesGateway.statusAddress.service.namespace=kube-system
@@ -155,12 +157,15 @@ spec:
             - name: ping
               containerPort: 8080
           readinessProbe:
+            timeoutSeconds: 5
             httpGet:
               path: /ping
               port: ping
             # It answers before it has read the Ingresses and routes.
             initialDelaySeconds: 5
           livenessProbe:
+            timeoutSeconds: 5
+            failureThreshold: 12
             httpGet:
               path: /ping
               port: ping

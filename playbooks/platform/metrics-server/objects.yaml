@@ -134,11 +134,14 @@ spec:
             - name: https
               containerPort: 10250
           readinessProbe:
+            timeoutSeconds: 5
             httpGet:
               path: /readyz
               port: https
               scheme: HTTPS
           livenessProbe:
+            timeoutSeconds: 5
+            failureThreshold: 12
             httpGet:
               path: /livez
               port: https

@@ -3,8 +3,10 @@
 use std::fs;
 use std::path::Path;
 use std::process::Command;
+use std::thread;
 use std::time::Duration;
 
+use crate::lab::running::{Running, is};
 use crate::lab::{Lab, Outcome, Shape, asset, cache, lab_command, until};
 use crate::platform::up;
 
@@ -38,7 +40,17 @@ fn components_are_installed_and_removed() {
     lab.kubectl("cp1", "-n store delete pod db-0").success();
     assert_eq!(starts(), "db-0\ndb-0", "the volume has kept its data");
 
+    lab.kubectl("cp1", "delete apiservice v1beta1.metrics.k8s.io").success();
+    let plan = lab.kbootstrap(&["plan", &lab.inventory().display().to_string()]).success();
+    assert!(plan.contains("+ APIService/v1beta1.metrics.k8s.io") && !plan.contains("Deployment/"), "{plan}");
+    up(&lab, &[]);
+
     write(STORAGE);
+    let mut run = Running::up(&lab, &["--prune"]);
+    assert!(run.until(Duration::from_secs(120), |event| is(event, "op-started", "cluster", "platform.manifests")));
+    // Long enough for the first requests.
+    thread::sleep(Duration::from_millis(30));
+    run.kill();
     up(&lab, &["--prune"]);
     let labelled = "-l kbootstrap/manifests=metrics-server -o name";
     let kinds = "deployments,services,serviceaccounts,clusterroles,clusterrolebindings,rolebindings,apiservices";

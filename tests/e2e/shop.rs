@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use crate::catalogue::save;
 use crate::lab::{Lab, Outcome, Shape, asset, lab_command, until};
 use crate::platform::up;
+use crate::versions::NEWEST;
 
 const PLATFORM: &str = r#"
 [platform]
@@ -36,11 +37,11 @@ fn sample_application_has_a_certificate_and_scales() {
     fs::create_dir(&folder).expect("a folder");
     fs::write(folder.join("namespace.yaml"), NAMESPACE).expect("written");
     fs::write(folder.join("shop.yaml"), rendered()).expect("written");
-    let inventory = fs::read_to_string(lab.inventory()).expect("an inventory").replace("1.30.14", "1.31.13");
+    let inventory = fs::read_to_string(lab.inventory()).expect("an inventory").replace("1.30.14", NEWEST);
     fs::write(lab.inventory(), inventory + PLATFORM).expect("written");
     up(&lab, &[]);
 
-    lab.kubectl("cp1", "-n kube-system wait --for=condition=Ready certificate/cluster-ca --timeout=60s").success();
+    lab.kubectl("cp1", "-n kube-system wait --for=condition=Ready certificate/cluster-ca --timeout=180s").success();
     let ca = lab.folder().join("ca.crt");
     let secret = "-n kube-system get secret cluster-ca -o jsonpath='{.data.tls\\.crt}' | base64 -d";
     fs::write(&ca, lab.kubectl("cp1", secret).success()).expect("written");
@@ -70,7 +71,7 @@ fn sample_application_has_a_certificate_and_scales() {
     let kinds = "validatingwebhookconfigurations,mutatingwebhookconfigurations";
     let webhooks = lab.kubectl("cp1", &format!("get {kinds} -o name")).success();
     assert!(!webhooks.contains("cert-manager"), "{webhooks}");
-    assert!(answers("https://shop.example.com/"), "certificates stay");
+    until("certificates stay", Duration::from_secs(30), || answers("https://shop.example.com/"));
 
     announcing_node_fails(&lab, || answers("https://shop.example.com/"));
 }

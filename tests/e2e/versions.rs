@@ -22,12 +22,12 @@ fn up_works_with_the_newest_version() {
     up_works(NEWEST, Shape::of(1, 1));
 }
 
-/// With a single control plane, or with two and a witness, where etcd runs as a service.
+/// With a single control plane, and with two and a witness, where etcd runs as a service.
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn up_works_with_every_version() {
     build_releases();
-    // Other tests have the oldest and the newest one in both layouts.
+    // Other tests begin with the oldest and the newest one.
     for version in &ALL[1..ALL.len() - 1] {
         up_works(version, Shape::of(1, 1));
         up_works(version, Shape::of(2, 1));

@@ -47,6 +47,10 @@ pub struct Upgrade {
     #[arg(long, value_name = "WORKERS", default_value_t = 0)]
     max_failed: usize,
 
+    /// Accept versions of Kubernetes that this version of kbootstrap wasn't tested with in upgrades
+    #[arg(long)]
+    untested: bool,
+
     #[command(flatten)]
     drain: DrainOptions,
 
@@ -159,6 +163,7 @@ impl Upgrade {
                 drain: self.drain.policy(),
                 max_unavailable: self.max_unavailable,
                 max_failed: self.max_failed,
+                untested: self.untested,
             },
         };
         Ok(plan::upgrade::build(&input).expect("the cluster is running"))

@@ -90,13 +90,13 @@ fn down_removes_a_lab_after_an_interrupted_up() {
             .spawn()
             .expect("lab up starts");
         std::thread::sleep(Duration::from_millis(*moment));
-        if up.try_wait().expect("its state can be read").is_some() {
+        up.kill().expect("it can be killed");
+        up.wait().expect("it has ended");
+        if state_root().join(id).join("ready").exists() {
             // On a fast machine, `up` was complete by then. That's a whole lab without an owner, and not an orphan.
             down(id);
             break;
         }
-        up.kill().expect("it can be killed");
-        up.wait().expect("it has ended");
         // Its owner is gone, so `--orphans` removes it. A second call has nothing to do.
         Outcome::of(lab_command(&["down", "--orphans"])).success();
         assert_eq!(leftovers(id), Vec::<String>::new(), "after {moment} ms, by --orphans");
@@ -107,7 +107,7 @@ fn down_removes_a_lab_after_an_interrupted_up() {
         .stderr(Stdio::null())
         .spawn()
         .expect("lab up starts");
-    std::thread::sleep(Duration::from_millis(900));
+    until("the lab has a folder", Duration::from_secs(60), || state_root().join(id).join("node").exists());
     up.kill().expect("it can be killed");
     up.wait().expect("it has ended");
     Outcome::of(lab_command(&["up", "--id", id, "--control-planes", "1", "--workers", "0"])).success();

@@ -12,6 +12,11 @@ mkdir -p "$disk" "$root"
 # discard: return deleted blocks to this machine. nobarrier: don't pass on flushes, or five nodes with three etcd members on
 # one disk would wait for each other. The page cache outlives a node anyway.
 mount -o loop,noatime,discard,nobarrier "$dir/disk.img" "$disk"
+# A loop device works through its queue in order, and this machine's disk slows all of them down when nodes pull images. With
+# the default of 160 MB in the queue, a write of etcd would wait for seconds.
+queue=/sys/block/$(basename "$(findmnt -no SOURCE "$disk")")/queue
+echo 256 > "$queue/max_sectors_kb"
+echo 8 > "$queue/nr_requests"
 mkdir -p "$disk"/{upper,work,containerd,docker,kubelet}
 mount -t overlay overlay -o "lowerdir=$lower,upperdir=$disk/upper,workdir=$disk/work" "$root"
 give_identity "$root" "$disk"

@@ -14,6 +14,8 @@ set -- etc/kubernetes
 if [ -d "/$kb_apart_pki" ]; then set -- "$@" "$kb_apart_pki"; fi
 tar -C / -czf "$kb_new/kubernetes.tar.gz" --exclude=etc/kubernetes/tmp "$@"
 kb_check_backup
-sync -f "$kb_new/etcd.db"
+# Only these files. All control planes have just pulled images, and flushing those would stall every etcd member at once.
+sync "$kb_new"/* "$kb_new"
 rm -rf "$kb_backup"
 mv -T "$kb_new" "$kb_backup"
+sync "$kb_backups"

@@ -24,7 +24,8 @@ kb_write() (
   kb_draft=$kb_folder/.${kb_path##*/}.kbootstrap
   [ -d "$kb_folder/" ] || mkdir -p "$kb_folder" || exit 1
   umask 077
-  "$@" > "$kb_draft" && chmod "$kb_mode" "$kb_draft" && chown "$kb_owner" "$kb_draft" && mv -fT "$kb_draft" "$kb_path"
+  "$@" > "$kb_draft" && chmod "$kb_mode" "$kb_draft" && chown "$kb_owner" "$kb_draft" &&
+    sync "$kb_draft" && mv -fT "$kb_draft" "$kb_path"
 )
 
 # kb_new_aside [SUFFIX]: creates a folder for files that are about to be replaced, and sets $kb_aside to it.

@@ -82,6 +82,13 @@ impl KubeVersion {
         self.minor < 34
     }
 
+    /// Whether kubeadm points the kubelet of a control plane at its own API server. kbootstrap keeps it on the cluster's
+    /// endpoint: otherwise, it waits half a minute for that server whenever it replaces the pod of etcd. kubeadm's reason is that
+    /// no kubelet may be newer than its API server, and the order of our upgrades ensures that.
+    pub const fn has_kubelet_local_mode(self) -> bool {
+        self.minor >= 33
+    }
+
     /// Whether kubelet has the flag `--pod-infra-container-image`. Newer ones don't start with it.
     pub const fn has_pause_flag(self) -> bool {
         self.minor < 35

@@ -75,6 +75,10 @@ fn init_op(context: &Context<'_>) -> Op {
         true => (" --ignore-preflight-errors=DirAvailable--var-lib-etcd", restore::after_init(context)),
         false => ("", String::new()),
     };
+    let use_endpoint = match context.spec.kubernetes().has_kubelet_local_mode() {
+        true => shell::file(include_str!("init/use_endpoint.sh"), &[("kb_endpoint", &context.spec.endpoint)]),
+        false => String::new(),
+    };
     let script = [
         kubeadm::refuse_over_state(
             etcd.of_kubeadm(),
@@ -86,6 +90,7 @@ fn init_op(context: &Context<'_>) -> Op {
         kubelet_certificate::bring(),
         policies::write(context.spec),
         kubeadm::run(&format!("init --config \"$KB_IN/kubeadm.yaml\" --skip-phases=show-join-command{options}")),
+        use_endpoint,
         after,
     ]
     .join("\n");

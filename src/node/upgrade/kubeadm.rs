@@ -56,6 +56,7 @@ pub fn upgrade(verb: Verb, etcd: Etcd, context: &Context<'_>) -> Op {
             ("kb_verb", &word),
             ("kb_tag", &tag),
             ("kb_same_etcd", &same_etcd),
+            ("kb_local_mode", &target(context).has_kubelet_local_mode()),
             ("kb_ignored", &ignored.join(",")),
             ("kb_stamp", &stamp_path()),
             ("kb_begun", &BEGUN),

@@ -120,11 +120,10 @@ pub fn well(component: Component) -> String {
     }
 }
 
-/// Uses a client certificate, because anonymous requests may be refused.
+/// Anonymous, like the checks of kubelets and proxies: a server that refuses those gets no traffic, and is restarted.
 fn ask(port: u16, path: &str) -> String {
     let curl = "curl -s -k --max-time 3 --noproxy '*' -o /dev/null -w '%{http_code}'";
-    let pair = "/etc/kubernetes/pki/apiserver-kubelet-client";
-    format!("[ \"$({curl} --cert {pair}.crt --key {pair}.key https://127.0.0.1:{port}/{path})\" = 200 ]")
+    format!("[ \"$({curl} https://127.0.0.1:{port}/{path})\" = 200 ]")
 }
 
 #[cfg(test)]
@@ -264,6 +263,15 @@ mod tests {
         let error = restart.run(&restart.script, "echo 500").unwrap_err();
         assert!(error.contains("kube-scheduler isn't healthy with its new manifest"), "{error}");
         assert_eq!(restart.left(), (false, false), "the old one didn't work either");
+    }
+
+    #[test]
+    fn the_manifest_of_a_busy_component_is_kept() {
+        let restart = Restart::new();
+        let busy =
+            "echo >> MANIFEST.asked; [ $(wc -l < MANIFEST.asked) -gt 20 ] && grep -q -e --v=9 MANIFEST && echo 200";
+        restart.run(&restart.script, busy).unwrap_err();
+        assert_eq!(restart.left(), (true, false));
     }
 
     /// A run that was interrupted after it had written the manifest: the next one must not wait for yet another container, and

@@ -51,6 +51,7 @@ pub const OWNED: &[Owned] = &[
     own("cluster", &["networking", "dnsDomain"], Key("cluster.dns-domain")),
     own("cluster", &["apiServer", "certSANs"], Key("cluster.extra-sans")),
     own("cluster", &["apiServer", "extraArgs", "advertise-address"], Key("node.node-ip")),
+    own("cluster", &["apiServer", "extraArgs", "anonymous-auth"], Reason("health checks of kubelets and proxies are anonymous")),
     own("cluster", &["apiServer", "extraArgs", "secure-port"], Reason("API servers always listen on 6443")),
     own("cluster", &["apiServer", "extraArgs", "service-cluster-ip-range"], Key("cluster.service-cidr")),
     own("cluster", &["apiServer", "extraArgs", "etcd-servers"], Reason("kbootstrap manages etcd")),

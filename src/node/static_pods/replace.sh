@@ -26,8 +26,9 @@ kb_tag() { sed -n 's/^[ -]*image: .*://p' "$1"; }
 # already restarted the component, whatever the clock says. A reboot replaces all containers, and deletes the file.
 kb_old=/run/kbootstrap/$kb_name.old
 if ! printf %s "$kb_text" | cmp -s - "$kb_manifest"; then
-  # A busy component may miss one check. If it isn't healthy, an earlier run may have left a good manifest.
-  if kb_until 10 1 kb_healthy; then kb_write "$kb_good" 600 root:root cat "$kb_manifest"; fi
+  # A component that runs may only be busy. If it isn't healthy, an earlier run may have left a good manifest.
+  if kb_ids --state Running | grep -q .; then kb_patience=90; else kb_patience=10; fi
+  if kb_until "$kb_patience" 1 kb_healthy; then kb_write "$kb_good" 600 root:root cat "$kb_manifest"; fi
   kb_before
   kb_ids -a > "$kb_old"
   kb_write "$kb_manifest" 600 root:root printf %s "$kb_text"

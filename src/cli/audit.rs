@@ -46,11 +46,16 @@ impl Audit {
         let (mut nodes, mut silent) = (Vec::new(), BTreeMap::new());
         for node in &spec.nodes {
             match &gathered[&node.name].observation {
-                Observation::Seen(seen) => nodes.push((node.name.as_str(), &**seen)),
+                Observation::Seen(seen) => {
+                    nodes.push((node.name.as_str(), &**seen));
+                    if let Some(path) = compare::missing(node, seen) {
+                        silent.insert(node.name.to_string(), format!("{path} is missing: run `kbootstrap plan`"));
+                    }
+                }
                 Observation::Unknown { error, .. } => drop(silent.insert(node.name.to_string(), error.clone())),
             }
         }
-        let rows = compare::rows(&nodes);
+        let rows = compare::rows(&spec, &nodes);
         if let Some(path) = &self.junit {
             let report = ui::junit(spec.name.as_str(), &rows, &silent);
             let failed = |why: std::io::Error| Error::new(format!("write {}", path.display())).cause(why);

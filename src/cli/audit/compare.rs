@@ -6,10 +6,17 @@ use serde_json::Value;
 
 use super::checks::{CHECKS, CONFIG, Check, Place, Wanted};
 use crate::{
-    model::observe::{ContentRead, FileSeen, Read, Seen},
+    model::{
+        cluster::ClusterSpec,
+        node::NodeSpec,
+        observe::{ContentRead, FileSeen, Read, Seen},
+    },
     render::{
         etcd::UNIT_PATH,
-        static_pods::Component::{ApiServer, Etcd},
+        static_pods::{
+            Component::{self, ApiServer, Etcd},
+            flags,
+        },
     },
     ui::{AuditOutcome, AuditRow},
 };
@@ -74,8 +81,15 @@ impl Found {
     }
 }
 
+/// A file with settings that this node should have, but doesn't. Its checks can't run.
+pub fn missing(node: &NodeSpec, seen: &Seen) -> Option<String> {
+    let components = Component::ALL.into_iter().filter(|_| node.is_control_plane()).map(Flag);
+    let mut all = [vec![CONFIG.to_owned()]].into_iter().chain(components.map(sources));
+    all.find(|paths| paths.iter().all(|path| seen.text(path).is_none()))?.into_iter().next()
+}
+
 /// The result of each check that applies to any of these nodes.
-pub fn rows(nodes: &[(&str, &Seen)]) -> Vec<AuditRow> {
+pub fn rows(spec: &ClusterSpec, nodes: &[(&str, &Seen)]) -> Vec<AuditRow> {
     let row = |check: &Check| {
         let found: Vec<(&str, Found)> =
             nodes.iter().filter_map(|(node, seen)| Some((*node, check.found(seen)?))).collect();
@@ -85,7 +99,7 @@ pub fn rows(nodes: &[(&str, &Seen)]) -> Vec<AuditRow> {
         let differs = |(_, found): &&(&str, Found)| !check.wanted.fits(found.value.as_deref());
         let text = |(node, found): &(&str, Found)| ((*node).to_owned(), found.text());
         let found: Vec<(String, String)> = found.iter().filter(differs).map(text).collect();
-        let outcome = match (found.is_empty(), check.reason) {
+        let outcome = match (found.is_empty(), check.reason.filter(|_| !check.is_asked_for(spec))) {
             (true, _) => AuditOutcome::Passed,
             (false, Some(reason)) => AuditOutcome::Accepted(reason),
             (false, None) => AuditOutcome::Failed,
@@ -98,6 +112,13 @@ pub fn rows(nodes: &[(&str, &Seen)]) -> Vec<AuditRow> {
 }
 
 impl Check {
+    /// Whether the inventory has settings that pass this check. Then a node has no reason to deviate.
+    fn is_asked_for(&self, spec: &ClusterSpec) -> bool {
+        let Flag(component) = self.place else { return false };
+        spec.control_planes()
+            .all(|node| self.wanted.fits(flags(spec, node, component).get(self.key).map(String::as_str)))
+    }
+
     /// What is checked, and what it should be.
     fn setting(&self) -> String {
         let key = match self.place {

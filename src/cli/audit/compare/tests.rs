@@ -35,7 +35,7 @@ fn control_plane(spec: &ClusterSpec) -> Seen {
 }
 
 fn ids(spec: &ClusterSpec, is: fn(AuditOutcome) -> bool) -> Vec<&'static str> {
-    let rows = rows(&[("cp1", &control_plane(spec))]);
+    let rows = rows(spec, &[("cp1", &control_plane(spec))]);
     rows.iter().filter(|row| is(row.outcome)).map(|row| row.id).collect()
 }
 
@@ -81,7 +81,7 @@ fn what_differs_is_shown_with_its_node() {
     let mut seen = control_plane(&spec());
     let open = FileSeen::Directory { mode: 0o755, owner: "root".into(), group: "adm".into() };
     seen.files.insert("/var/lib/etcd".into(), open);
-    let rows = rows(&[("cp1", &control_plane(&spec())), ("cp2", &seen)]);
+    let rows = rows(&spec(), &[("cp1", &control_plane(&spec())), ("cp2", &seen)]);
     let row = rows.iter().find(|row| row.id == "1.1.11").unwrap();
     assert_eq!(row.setting, "/var/lib/etcd has mode 0700 or less");
     assert_eq!((row.outcome, row.found.as_slice()), (AuditOutcome::Failed, &[("cp2".into(), "0755".into())][..]));
@@ -101,7 +101,7 @@ fn one_open_key_fails_the_check_of_its_folder() {
     let mut seen = Seen::default();
     let answer = CommandSeen { code: 0, stdout: listed.into_bytes() };
     seen.commands.insert(listing("/etc/kubernetes/pki", "*.key"), answer);
-    let rows = rows(&[("cp1", &seen)]);
+    let rows = rows(&spec(), &[("cp1", &seen)]);
     assert_eq!(rows.len(), 1, "{rows:?}");
     assert_eq!(rows[0].found[0].1, format!("0644 ({}/sa.key)", folder.path().display()));
     let fix = "run `kbootstrap exec --on cp1 -- find -L /etc/kubernetes/pki -name '*.key' -exec chmod 0600 {} +`";
@@ -111,7 +111,8 @@ fn one_open_key_fails_the_check_of_its_folder() {
 #[test]
 fn flags_override_the_configuration_of_a_kubelet() {
     let mut seen = control_plane(&spec());
-    let found = |seen: &Seen, id: &str| rows(&[("w1", seen)]).into_iter().find(|row| row.id == id).unwrap().found;
+    let found =
+        |seen: &Seen, id: &str| rows(&spec(), &[("w1", seen)]).into_iter().find(|row| row.id == id).unwrap().found;
     let [(kubeadm, _), (own, _)] = KUBELET_FLAGS;
     seen.files.insert(kubeadm.into(), text_file("KUBELET_KUBEADM_ARGS=\"--anonymous-auth --node-ip=10.0.0.21\"\n"));
     let anonymous = "true (--anonymous-auth in /var/lib/kubelet/kubeadm-flags.env)";
@@ -144,4 +145,24 @@ fn old_ciphers_are_refused() {
     for old in ["TLS_RSA_WITH_AES_128_GCM_SHA256", "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA", ""] {
         assert!(!Ciphers.fits(Some(old)), "{old}");
     }
+}
+
+#[test]
+fn a_deviation_from_the_inventory_is_never_accepted() {
+    let cis = ClusterSpec { security: SecurityProfile::Cis, ..spec() };
+    let rows = rows(&cis, &[("cp1", &control_plane(&spec()))]);
+    let failed: Vec<&str> = rows.iter().filter(|row| row.outcome == AuditOutcome::Failed).map(|row| row.id).collect();
+    assert_eq!(failed, ["1.2.9", "1.2.11", "1.2.30"]);
+}
+
+#[test]
+fn missing_files_are_noticed() {
+    let spec = spec();
+    let mut seen = control_plane(&spec);
+    assert_eq!(missing(&spec.nodes[0], &seen), None);
+    seen.files.remove(&ApiServer.manifest());
+    assert_eq!(missing(&spec.nodes[0], &seen), Some(ApiServer.manifest()));
+    let worker = spec.workers().next().unwrap();
+    assert_eq!(missing(worker, &seen), None);
+    assert_eq!(missing(worker, &Seen::default()).as_deref(), Some(CONFIG));
 }

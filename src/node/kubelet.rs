@@ -134,6 +134,7 @@ mod tests {
         let config = json!({
             "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration",
             "cgroupDriver": "systemd", "rotateCertificates": true, "clusterDNS": ["10.96.0.10"], "syncFrequency": "0s",
+            "authentication": {"anonymous": {"enabled": false}}, "authorization": {"mode": "Webhook"},
         });
         world.file(CONFIG, &serde_yaml_ng::to_string(&config).unwrap());
         world.file(FLAGS, ENV);

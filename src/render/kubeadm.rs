@@ -115,6 +115,9 @@ pub fn kubelet(spec: &ClusterSpec) -> Value {
         "kind": "KubeletConfiguration",
         "cgroupDriver": "systemd",
         "rotateCertificates": true,
+        // kubeadm's defaults. They are here so that they return when an override is removed.
+        "authentication": {"anonymous": {"enabled": false}},
+        "authorization": {"mode": "Webhook"},
     });
     merge(&mut config, &security::kubelet(spec));
     component(config, &theirs)

@@ -3,7 +3,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::{HEADER, authentication, authorization, merge::merge, yaml};
+use super::{HEADER, authentication, authorization, extra_args, merge::merge, yaml};
 use crate::model::{
     cluster::{ClusterSpec, SecurityProfile},
     hex::sha256,
@@ -23,8 +23,11 @@ pub const CIPHERS: [&str; 4] = [
     "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384",
 ];
 
-/// The keys of `KubeletConfiguration` that a profile may set.
-pub const KUBELET_KEYS: [&str; 4] = ["podPidsLimit", "protectKernelDefaults", "seccompDefault", "tlsCipherSuites"];
+/// The keys of `KubeletConfiguration` that are removed from a cluster when neither its profile nor its inventory sets them.
+pub const KUBELET_KEYS: [&str; 5] =
+    ["podPidsLimit", "protectKernelDefaults", "readOnlyPort", "seccompDefault", "tlsCipherSuites"];
+
+const ENABLE_PLUGINS: &str = "enable-admission-plugins";
 
 /// A file that API servers read when they start.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,6 +55,52 @@ fn merged(ours: &str, theirs: &Map<String, Value>) -> Value {
     policy
 }
 
+/// Our admission configuration with the user's settings. Plugins are merged by name, so that settings for one don't turn
+/// another one off.
+fn merged_admission(ours: &str, theirs: &Map<String, Value>) -> Value {
+    let Some(Value::Array(named)) = theirs.get("plugins") else { return merged(ours, theirs) };
+    let mut rest = theirs.clone();
+    rest.remove("plugins");
+    let mut policy = merged(ours, &rest);
+    let plugins = policy["plugins"].as_array_mut().expect("ours has plugins");
+    for plugin in named {
+        match (plugins.iter_mut().find(|ours| ours["name"] == plugin["name"]), plugin.as_object()) {
+            // API servers would ignore the user's file if our settings stayed.
+            (Some(ours), Some(settings)) if settings.contains_key("path") => *ours = plugin.clone(),
+            (Some(ours), Some(settings)) => merge(ours, settings),
+            _ => plugins.push(plugin.clone()),
+        }
+    }
+    policy
+}
+
+/// Adds our admission plugins to the user's in the flags of API servers, except those that the user disables.
+pub fn keep_admission_plugins(spec: &ClusterSpec, args: &mut Value) {
+    let all = extra_args::flags(args);
+    let listed = |flag: &str| -> Vec<&str> {
+        let values = all.iter().filter(|(name, _)| name == flag).filter_map(|(_, value)| value.as_str());
+        values.flat_map(|value| value.split(',')).filter(|plugin| !plugin.is_empty()).collect()
+    };
+    let (mut enabled, disabled) = (listed(ENABLE_PLUGINS), listed("disable-admission-plugins"));
+    for plugin in admission_plugins(spec) {
+        if !enabled.contains(plugin) {
+            enabled.push(plugin);
+        }
+    }
+    enabled.retain(|plugin| !disabled.contains(plugin));
+    for flag in args.as_array_mut().into_iter().flatten().filter(|flag| flag["name"] == ENABLE_PLUGINS) {
+        flag["value"] = json!(enabled.join(","));
+    }
+}
+
+/// The first one is kubeadm's default.
+fn admission_plugins(spec: &ClusterSpec) -> &'static [&'static str] {
+    match spec.security {
+        SecurityProfile::Cis => &["NodeRestriction", "AlwaysPullImages", "EventRateLimit"],
+        SecurityProfile::None | SecurityProfile::Baseline => &["NodeRestriction"],
+    }
+}
+
 /// The policies of API servers.
 pub fn policies(spec: &ClusterSpec) -> Vec<Policy> {
     let login =
@@ -67,7 +116,7 @@ pub fn policies(spec: &ClusterSpec) -> Vec<Policy> {
         SecurityProfile::Baseline => include_str!("security/admission.yaml"),
         SecurityProfile::Cis => include_str!("security/admission-cis.yaml"),
     };
-    let admission = merged(admission, &spec.overrides.admission);
+    let admission = merged_admission(admission, &spec.overrides.admission);
     let audit = merged(include_str!("security/audit-policy.yaml"), &spec.overrides.audit_policy);
     policies.extend([
         Policy::new(Some("admission-control-config-file"), "admission", &admission),
@@ -95,7 +144,7 @@ pub fn api_server(spec: &ClusterSpec) -> Vec<(&'static str, String)> {
     ]);
     if spec.security == SecurityProfile::Cis {
         flags.extend([
-            ("enable-admission-plugins", "NodeRestriction,AlwaysPullImages,EventRateLimit".to_owned()),
+            (ENABLE_PLUGINS, admission_plugins(spec).join(",")),
             // A program that reads its token only once loses access an hour after its next start.
             ("service-account-extend-token-expiration", "false".to_owned()),
         ]);
@@ -206,6 +255,20 @@ mod tests {
         let flags = api_server(&spec);
         let (_, plugins) = flags.iter().find(|(flag, _)| *flag == "enable-admission-plugins").unwrap();
         assert!(plugins.contains("EventRateLimit") && policies(&spec)[0].text.contains("name: EventRateLimit"));
+    }
+
+    #[test]
+    fn settings_for_one_plugin_leave_the_others_on() {
+        let mut spec = ClusterSpec { security: SecurityProfile::Cis, ..sample::cluster() };
+        let limits = json!({"name": "EventRateLimit", "configuration": {"limits": [{"type": "Server", "qps": 777}]}});
+        spec.overrides.admission = json!({"plugins": [limits]}).as_object().unwrap().clone();
+        let text = &policies(&spec)[0].text;
+        assert!(text.contains("qps: 777") && text.contains("enforce: baseline"), "{text}");
+
+        let flags = json!({ENABLE_PLUGINS: "DenyServiceExternalIPs", "disable-admission-plugins": "AlwaysPullImages"});
+        spec.overrides.cluster = json!({"apiServer": {"extraArgs": flags}}).as_object().unwrap().clone();
+        let enabled = &kubeadm::cluster(&spec)["apiServer"]["extraArgs"][ENABLE_PLUGINS];
+        assert_eq!(enabled, "DenyServiceExternalIPs,NodeRestriction,EventRateLimit");
     }
 
     #[test]

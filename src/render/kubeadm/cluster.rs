@@ -61,6 +61,8 @@ pub fn cluster(spec: &ClusterSpec) -> Value {
     }
     let mut api_server = vec![
         ("shutdown-delay-duration", SHUTDOWN_DELAY.to_owned()),
+        // Otherwise, open watches keep it running until the kubelet kills it.
+        ("shutdown-watch-termination-grace-period", "5s".to_owned()),
         // Without this flag, API servers don't verify kubelets.
         ("kubelet-certificate-authority", "/etc/kubernetes/pki/ca.crt".to_owned()),
     ];
@@ -71,6 +73,7 @@ pub fn cluster(spec: &ClusterSpec) -> Value {
     }
     api_server.extend(security::api_server(spec));
     add_args(&mut config, "apiServer", &api_server);
+    security::keep_admission_plugins(spec, &mut config["apiServer"]["extraArgs"]);
     add_volumes(&mut config["apiServer"], security::volumes(spec));
     add_args(&mut config, "controllerManager", &controller_manager_args(spec));
     add_args(&mut config, "scheduler", &security::scheduler(spec));

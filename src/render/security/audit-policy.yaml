@@ -13,18 +13,29 @@ rules:
   - /version
   - /api*
   - /openapi*
-# Written all the time, and without any effect on security.
+# Events are written all the time. Deleting them could hide something.
 - level: None
+  verbs: [create, get, list, patch, update, watch]
   resources:
   - group: ""
-    resources:
-    - events
+    resources: [events]
   - group: events.k8s.io
-    resources:
-    - events
+    resources: [events]
+# Who takes the lease of a component can stop it. Only the components' own renewals aren't logged.
+- level: None
+  users: [system:apiserver, system:kube-controller-manager, system:kube-scheduler]
+  resources: &leases
   - group: coordination.k8s.io
-    resources:
-    - leases
+    resources: [leases]
+- level: None
+  userGroups: [system:nodes, system:serviceaccounts:kube-system]
+  resources: *leases
+- level: Metadata
+  namespaces: [kube-system, kube-node-lease]
+  verbs: [create, delete, deletecollection, patch, update]
+  resources: *leases
+- level: None
+  resources: *leases
 # Whoever reads a Secret, also the cluster's own components.
 - level: Metadata
   omitStages:

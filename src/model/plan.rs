@@ -117,6 +117,8 @@ pub enum Gate {
     Proxy(NodeName),
     /// Every node chain has ended, successfully or not.
     NodesSettled,
+    /// The nodes of this group have their images and packages, so the next group may download. Several items open this gate.
+    Downloaded(usize),
     /// All nodes have what can be prepared in advance: package sources, images, backups. Several items open this gate, and it
     /// opens when all of them are done.
     Prepared,
@@ -151,6 +153,7 @@ impl fmt::Display for Gate {
             Gate::ApiAnswers => f.write_str("the API to answer"),
             Gate::Proxy(node) => write!(f, "the local proxy on {node}"),
             Gate::NodesSettled => f.write_str("all nodes"),
+            Gate::Downloaded(_) => f.write_str("downloads on other nodes"),
             Gate::Prepared => f.write_str("images, packages and backups on all nodes"),
             Gate::Served(node) => write!(f, "the API server on {node}"),
             Gate::Turn(node) | Gate::Rolled(node) => write!(f, "{node} to finish"),

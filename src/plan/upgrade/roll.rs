@@ -285,7 +285,7 @@ pub fn drained(chains: &[Chain]) -> BTreeSet<NodeName> {
 
 /// Sets which items wait for which. Returns what the cluster's own steps wait for.
 pub fn gate(roll: &Roll, chains: &mut [Chain]) -> Vec<Gate> {
-    let prepared = prepare_first(chains);
+    let prepared = prepare_first(roll.spec, chains);
     let is_server = |name: &NodeName| roll.spec.node(name).is_some_and(NodeSpec::is_control_plane);
     let mut rolled = order(roll);
     rolled.retain(|name| items_of(chains, name).iter().any(|item| item.step.as_str() == LAST));
@@ -317,18 +317,25 @@ pub fn gate(roll: &Roll, chains: &mut [Chain]) -> Vec<Gate> {
 }
 
 /// All nodes are prepared before any is changed. Returns whether there is anything to prepare.
-fn prepare_first(chains: &mut [Chain]) -> bool {
-    let mut prepared = false;
-    for chain in chains.iter_mut() {
-        if let Some(first) = chain.items.iter_mut().find(|item| item.verdict.is_change()) {
-            first.waits.push(Gate::AllPreflightPassed);
-        }
+///
+/// Unpacking images can stall etcd for seconds, so members take turns, after the other nodes, which may share their hosts.
+fn prepare_first(spec: &ClusterSpec, chains: &mut [Chain]) -> bool {
+    let mut groups: Vec<Vec<&mut [Item]>> = vec![Vec::new()];
+    for (node, chain) in spec.nodes.iter().zip(chains.iter_mut()) {
         let window = chain.items.iter().position(in_window).unwrap_or(chain.items.len());
-        if let Some(last) = chain.items[..window].iter_mut().rfind(|item| item.verdict.is_change()) {
-            last.opens = Some(Gate::Prepared);
-            prepared = true;
+        let Some(first) = chain.items.iter().position(|item| item.verdict.is_change()) else { continue };
+        chain.items[first].waits.push(Gate::AllPreflightPassed);
+        if first < window {
+            let preparations = &mut chain.items[..window];
+            if spec.is_member(node) { groups.push(vec![preparations]) } else { groups[0].push(preparations) }
         }
     }
+    let (mut turns, last) = (Turns::default(), groups.len() - 1);
+    for (number, group) in groups.into_iter().enumerate() {
+        let gate = if number == last { Gate::Prepared } else { Gate::Downloaded(number) };
+        group.into_iter().for_each(|items| turns.add(items, |_| true, gate.clone()));
+    }
+    let prepared = turns.end().is_some();
     for chain in chains.iter_mut().filter(|_| prepared) {
         if let Some(first) = chain.items.iter_mut().find(|item| in_window(item)) {
             first.waits.push(Gate::Prepared);

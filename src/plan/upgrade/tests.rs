@@ -218,7 +218,7 @@ fn changes(plan: &Plan, node: &str) -> Vec<String> {
 fn waits(plan: &Plan, node: &str) -> Vec<Gate> {
     let chain = plan.chains.iter().find(|chain| chain.owner == Owner::Node(name(node))).unwrap();
     let all = chain.items.iter().flat_map(|item| item.waits.clone());
-    all.filter(|gate| !matches!(gate, Gate::AllPreflightPassed | Gate::Prepared)).collect()
+    all.filter(|gate| !matches!(gate, Gate::AllPreflightPassed | Gate::Downloaded(_) | Gate::Prepared)).collect()
 }
 
 #[test]
@@ -288,6 +288,22 @@ fn upgrade_has_a_fixed_order() {
     for gate in plan.items().flat_map(|(_, item)| &item.waits).filter(|gate| **gate != Gate::AllPreflightPassed) {
         assert!(opened.contains(&gate), "{gate:?}");
     }
+}
+
+#[test]
+fn etcd_members_download_one_at_a_time() {
+    let plan = World::new("1.31.13").plan();
+    let turn = |node: &str| {
+        let items = || plan.items().filter(|(owner, _)| **owner == Owner::Node(name(node))).map(|(_, item)| item);
+        let first = items().find(|item| item.verdict.is_change()).unwrap();
+        (first.waits.last().unwrap().clone(), items().find_map(|item| item.opens.clone()).unwrap())
+    };
+    for worker in ["w1", "w2"] {
+        assert_eq!(turn(worker), (Gate::AllPreflightPassed, Gate::Downloaded(0)));
+    }
+    assert_eq!(turn("cp1"), (Gate::Downloaded(0), Gate::Downloaded(1)));
+    assert_eq!(turn("cp2"), (Gate::Downloaded(1), Gate::Downloaded(2)));
+    assert_eq!(turn("cp3"), (Gate::Downloaded(2), Gate::Prepared));
 }
 
 #[test]

@@ -33,7 +33,10 @@ fn new_runtime_is_rolled_out_node_by_node() {
     assert_eq!(waits(&plan, "w1"), [rolled("cp3")]);
     assert_eq!(waits(&plan, "w2"), [Gate::Batch(0)]);
     // All nodes have the packages before the first is out of service.
-    let prepared = plan.items().filter(|(_, item)| item.opens == Some(Gate::Prepared)).map(|(_, item)| &item.step);
+    let prepared = plan
+        .items()
+        .filter(|(_, item)| matches!(item.opens, Some(Gate::Downloaded(_) | Gate::Prepared)))
+        .map(|(_, item)| &item.step);
     assert_eq!(prepared.map(|step| step.as_str()).collect::<Vec<_>>(), ["upgrade.fetch"; 6]);
     let ops = plan.items().flat_map(|(_, item)| item.verdict.ops()).map(|op| op.what.as_str()).collect::<Vec<_>>();
     let brings = |what: &str| ops.iter().filter(|op| **op == format!("{what} containerd={NEWER}")).count();

@@ -100,7 +100,8 @@ async fn answers(client: Client, namespace: &str, count: usize, until: Instant) 
     Ok(waiting
         .map(|pod| {
             let seen = pod.seen();
-            format!("pod {} on {}: {}", pod.name(), seen.node.unwrap_or_default(), seen.why.unwrap_or_default())
+            let why = seen.why.filter(|why| !why.is_empty()).unwrap_or_else(|| "no result in time".to_owned());
+            format!("pod {} on {}: {why}", pod.name(), seen.node.unwrap_or_default())
         })
         .collect())
 }

@@ -15,7 +15,7 @@ use http::header::CONTENT_TYPE;
 use serde_json::json;
 use tokio::time::{Instant, timeout_at};
 
-use super::{ActionError, cordon, session::Session, waiting::Waiting};
+use super::{ActionError, controllers, cordon, session::Session, waiting::Waiting};
 use crate::api::partial::Pod;
 use crate::api::{KubeError, node_pods};
 use crate::model::drain::{DrainPolicy, Fate, NodePod, OnBlocked};
@@ -75,6 +75,11 @@ async fn empty(
             let mut remarks = vec![format!("{evicted} pods evicted")];
             remarks.extend(forced);
             return Ok(remarks);
+        }
+        let is_first_attempt = changes.is_none();
+        if is_first_attempt && !controllers::wait(session, until).await.map_err(ActionError::of(&what))? {
+            // Replacing a node may be what repairs the cluster.
+            tracing::warn!("no controller manager leads, so Services may still use the pods that leave {node}");
         }
         let asked: Vec<&NodePod> = leaving.iter().copied().filter(|pod| !pod.going).collect();
         let blocked = evict(session, &asked).await.map_err(ActionError::of(&what))?;

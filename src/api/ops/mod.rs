@@ -2,6 +2,7 @@
 
 mod apply;
 mod condition;
+mod controllers;
 mod cordon;
 mod coredns;
 mod delete;

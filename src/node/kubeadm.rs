@@ -34,8 +34,11 @@ pub fn refuse_over_state(etcd: Option<EtcdLayout>, files: &[&str]) -> String {
 
 /// Resets a node without deleting anything.
 pub fn set_aside(what: &str, check: &str, etcd: Option<EtcdLayout>, keep_pki: bool) -> Op {
-    op::node("node.set-aside", what, set_aside_script(check, etcd, keep_pki), 300)
+    op::node("node.set-aside", what, set_aside_script(check, etcd, keep_pki), SET_ASIDE_S)
 }
+
+/// The time limit for [`set_aside_script`].
+pub const SET_ASIDE_S: u32 = 300;
 
 /// Shell code that stops a node's pods, and moves the files of kubeadm, kubelet and etcd to a new folder, `$kb_aside`.
 /// With `keep_pki` the shared CAs stay in place. `etcd` is the kind of member that is stopped, or `None` if one runs as

@@ -6,7 +6,7 @@
 
 use super::{
     etcd_member,
-    kubeadm::{refuse_over_state, set_aside},
+    kubeadm::{SET_ASIDE_S, refuse_over_state, set_aside_script},
     shared,
 };
 use crate::{
@@ -44,7 +44,9 @@ pub fn room_of_a_member(snapshot: Snapshot) -> u64 {
 
 /// Stops etcd and the API server of a control plane, and moves all their files aside.
 pub fn fence(spec: &ClusterSpec) -> Op {
-    set_aside("stop etcd and the API server, and move their data aside", "", Some(spec.etcd), false)
+    let forget = shell::file(include_str!("restore/forget_subnet.sh"), &[]);
+    let script = [set_aside_script("", Some(spec.etcd), false), forget].join("\n");
+    op::node("node.set-aside", "stop etcd and the API server, and move their data aside", script, SET_ASIDE_S)
 }
 
 /// Stops the etcd member on a machine that isn't a control plane, and moves its data aside. Everything else there keeps

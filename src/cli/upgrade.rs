@@ -47,10 +47,6 @@ pub struct Upgrade {
     #[arg(long, value_name = "WORKERS", default_value_t = 0)]
     max_failed: usize,
 
-    /// Accept versions of Kubernetes that this version of kbootstrap wasn't tested with in upgrades
-    #[arg(long)]
-    untested: bool,
-
     #[command(flatten)]
     drain: DrainOptions,
 
@@ -163,7 +159,6 @@ impl Upgrade {
                 drain: self.drain.policy(),
                 max_unavailable: self.max_unavailable,
                 max_failed: self.max_failed,
-                untested: self.untested,
             },
         };
         Ok(plan::upgrade::build(&input).expect("the cluster is running"))

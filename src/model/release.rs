@@ -6,7 +6,6 @@ use std::str::FromStr;
 
 use serde::Serialize;
 
-use super::etcd::EtcdLayout;
 use super::image::{ImageRef, ImageRepository};
 use super::invalid::{Invalid, serde_as_text};
 use super::node::Role;
@@ -111,15 +110,6 @@ impl FromStr for Release {
 }
 
 impl Release {
-    /// The newest minor version that clusters in the lab were upgraded to without a failed request. Raise it when
-    /// `tests/e2e/versions.rs` has passed with `--long`.
-    pub const fn upgrades_tested(etcd: EtcdLayout) -> u16 {
-        match etcd {
-            EtcdLayout::Stacked => 34,
-            EtcdLayout::Service => 31,
-        }
-    }
-
     /// The release for this version; `None` if its minor version isn't supported.
     pub fn of(version: KubeVersion) -> Option<Self> {
         let row = TABLE.iter().rfind(|row| row.minor == version.minor() && row.first <= version.patch())?;

@@ -78,8 +78,6 @@ pub struct RollTerms {
     pub max_unavailable: MaxUnavailable,
     /// How many workers may fail before no new batch starts.
     pub max_failed: usize,
-    /// Whether Kubernetes may get a version that no upgrade was tested with.
-    pub untested: bool,
 }
 
 impl Default for RollTerms {
@@ -89,7 +87,6 @@ impl Default for RollTerms {
             drain: DrainPolicy { on_blocked: OnBlocked::Abort, delete_local_data: false, timeout_s: 300 },
             max_unavailable: MaxUnavailable::Number(1),
             max_failed: 0,
-            untested: false,
         }
     }
 }

@@ -119,13 +119,6 @@ fn way(roll: &Roll, versions: &Versions) -> Option<Refusal> {
     if let Some(why) = releases.find_map(unsupported) {
         return refuse(why.message(), why.way_out().unwrap_or_default());
     }
-    let (tested, last) = (Release::upgrades_tested(roll.spec.etcd), roll.last.kubernetes());
-    if last > from && last.minor() > tested && !roll.input.terms.untested {
-        return refuse(
-            format!("upgrades of clusters like this one are tested up to Kubernetes 1.{tested}, not with {last}"),
-            format!("try it with a copy of your cluster: `kbootstrap upgrade --to {last} --untested`"),
-        );
-    }
     for (name, node) in &roll.live.nodes {
         let Ok(kubelet) = node.kubelet.parse::<KubeVersion>() else { continue };
         if kubelet > newest {

@@ -32,7 +32,7 @@ impl Upgrade {
     pub fn run(lab: &Lab, to: &str, moments: &[Moment<'_>]) -> Self {
         let began = Instant::now();
         let inventory = lab.inventory().display().to_string();
-        let mut run = Running::start(lab, &["upgrade", &inventory, "--yes", "--untested", "--to", to]);
+        let mut run = Running::start(lab, &["upgrade", &inventory, "--yes", "--to", to]);
         let mut killed = None;
         run.until(RUN, |event| {
             let node = event["owner"]["node"].as_str();

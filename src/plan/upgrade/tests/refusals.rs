@@ -133,11 +133,7 @@ fn what_blocks_a_later_upgrade_blocks_the_first() {
     world.spec.overrides.cluster.insert("etcd".into(), pinned);
     assert_eq!(world.plan().refusals().count(), 0);
     world.later = vec![Release::latest()];
-    let reasons: Vec<String> = world.plan().refusals().map(|(_, _, refusal)| refusal.reason.clone()).collect();
-    assert!(
-        reasons[0].contains("are tested up to") && reasons[1].contains("doesn't work with etcd 3.5.21-0"),
-        "{reasons:?}"
-    );
+    assert!(world.refused("upgrade.etcd-version").contains("doesn't work with etcd 3.5.21-0"));
 }
 
 #[test]

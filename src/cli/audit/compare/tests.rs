@@ -23,8 +23,7 @@ fn control_plane(spec: &ClusterSpec) -> Seen {
     }
     let mut kubelet = render::kubeadm::kubelet(spec);
     // What kubeadm adds.
-    kubelet["authentication"] = serde_json::json!({"anonymous": {"enabled": false}, "x509": {"clientCAFile": "x"}});
-    kubelet["authorization"] = serde_json::json!({"mode": "Webhook"});
+    kubelet["authentication"]["x509"] = serde_json::json!({"clientCAFile": "x"});
     seen.files.insert(CONFIG.to_owned(), text_file(&render::document(&kubelet)));
     for file in seen.files.values_mut() {
         if let FileSeen::File { mode, .. } = file {

@@ -18,7 +18,7 @@ use crate::{
 };
 use manifest::Manifest;
 
-/// The script waits up to five minutes, and as long again if it restores the last manifest.
+/// The script waits up to 90 s for the old pod, five minutes for the new one, and five more if it restores the last manifest.
 const RESTART_S: u32 = 720;
 
 /// The folder of the last manifests that worked. Each exists until its successor works, too, so that an interrupted run loses

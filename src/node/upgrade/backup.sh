@@ -14,7 +14,7 @@ set -- etc/kubernetes
 if [ -d "/$kb_apart_pki" ]; then set -- "$@" "$kb_apart_pki"; fi
 tar -C / -czf "$kb_new/kubernetes.tar.gz" --exclude=etc/kubernetes/tmp "$@"
 kb_check_backup
-# Only these files. All control planes have just pulled images, and flushing those would stall every etcd member at once.
+# Only these files. The node has just pulled images, and flushing those would stall its etcd member.
 sync "$kb_new"/* "$kb_new"
 rm -rf "$kb_backup"
 mv -T "$kb_new" "$kb_backup"

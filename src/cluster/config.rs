@@ -98,6 +98,9 @@ pub fn before_upgrade(spec: &ClusterSpec, live: &Live) -> Option<Op> {
     }
     let mut config = found.clone();
     remove_flags(&mut config, &wanted);
+    if let Some(Value::Object(gates)) = config.get_mut("featureGates") {
+        gates.remove(render::kubeadm::ECDSA_GATE);
+    }
     let config = merged(&config, &parts);
     if config == *found {
         return None;
@@ -345,6 +348,17 @@ mod tests {
         let op = before_upgrade(&world.spec, live).unwrap();
         let crate::model::op::Work::Cluster(ClusterOp::Apply { yaml, .. }) = &op.work else { panic!() };
         assert!(yaml.contains("v1beta3") && yaml.contains("audit-log-maxage: '30'"), "{yaml}");
+    }
+
+    #[test]
+    fn upgrade_removes_the_feature_gate_of_1_30() {
+        let mut world = world();
+        let config = world.live_mut().kubeadm_config.as_mut().unwrap();
+        config["featureGates"] = json!({"PublicKeysECDSA": true, "Theirs": true});
+        assert!(matches!(verdict(&world), Verdict::Satisfied));
+        let op = before_upgrade(&world.spec, world.cluster.live().unwrap()).unwrap();
+        let crate::model::op::Work::Cluster(ClusterOp::Apply { yaml, .. }) = &op.work else { panic!() };
+        assert!(yaml.contains("Theirs") && !yaml.contains("ECDSA: true"), "{yaml}");
     }
 
     #[test]

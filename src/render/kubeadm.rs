@@ -30,6 +30,9 @@ pub const DISCOVERY_PATH: &str = "/run/kbootstrap/discovery.conf";
 /// minutes.
 const START_LIMIT: &str = "10m0s";
 
+/// How kubeadm 1.30 is told to create ECDSA keys. Later versions have a setting instead, and 1.37 refuses this feature gate.
+pub const ECDSA_GATE: &str = "PublicKeysECDSA";
+
 /// Parameters that depend on the node's facts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NodeFacts {
@@ -58,7 +61,18 @@ pub fn init(spec: &ClusterSpec, node: &NodeSpec, facts: NodeFacts) -> String {
     init["nodeRegistration"]["imagePullPolicy"] = json!("Never");
     set_timeouts(&mut init, api);
     extra_args::convert(&mut init, api);
-    yaml::documents(&[init, cluster(spec), kubelet(spec), kube_proxy(spec)])
+    yaml::documents(&[init, new_cluster(spec), kubelet(spec), kube_proxy(spec)])
+}
+
+/// A new cluster gets ECDSA keys, like its CAs. kubeadm's RSA keys take seconds on each control plane, while all other nodes wait.
+/// This isn't part of [`cluster`], because RSA keys are no reason to change a running cluster.
+fn new_cluster(spec: &ClusterSpec) -> Value {
+    let mut config = cluster(spec);
+    match spec.kubernetes().kubeadm_api() {
+        KubeadmApi::V1Beta3 => config["featureGates"][ECDSA_GATE] = json!(true),
+        KubeadmApi::V1Beta4 => config["encryptionAlgorithm"] = json!("ECDSA-P256"),
+    }
+    config
 }
 
 /// The configuration for `kubeadm join`, for control planes and workers.

@@ -30,7 +30,13 @@ pub struct Facts {
 impl Facts {
     /// Whether one of the machine's network interfaces has this address.
     pub fn has_address(&self, ip: &IpAddr) -> bool {
-        self.addresses().any(|address| address == ip.to_string())
+        self.link_with(ip).is_some()
+    }
+
+    /// The network interface that has this address.
+    pub fn link_with(&self, ip: &IpAddr) -> Option<&Link> {
+        let ip = ip.to_string();
+        self.links.iter().find(|link| link.addresses.iter().any(|address| address.split('/').next() == Some(&ip)))
     }
 
     /// The addresses of all network interfaces, without their prefix lengths.

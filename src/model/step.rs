@@ -298,6 +298,10 @@ pub enum Assert {
     Networks,
     /// Pods can use the machine's DNS servers.
     Dns,
+    /// Packets of pods fit through the network interfaces of all nodes.
+    Mtu,
+    /// No stuck process has a lock of apt, and no hold keeps a package at another version.
+    Apt,
 }
 
 /// Tests that run on the machine before any change.

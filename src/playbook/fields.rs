@@ -49,7 +49,7 @@ const DISKS: [(&str, ()); 1] = [("etcd", ())];
 /// What a probe can connect to.
 const PEERS: [(&str, ()); 1] = [("nodes", ())];
 
-const ASSERTS: [(&str, Assert); 14] = [
+const ASSERTS: [(&str, Assert); 16] = [
     ("os", Assert::Os),
     ("systemd", Assert::Systemd),
     ("cgroups", Assert::Cgroups),
@@ -58,12 +58,14 @@ const ASSERTS: [(&str, Assert); 14] = [
     ("node-ip", Assert::NodeIp),
     ("networks", Assert::Networks),
     ("dns", Assert::Dns),
+    ("mtu", Assert::Mtu),
     ("clock", Assert::Clock),
     ("memory", Assert::Memory),
     ("cpus", Assert::Cpus),
     ("disk", Assert::Disk),
     ("ports", Assert::Ports),
     ("other-kubernetes", Assert::OtherKubernetes),
+    ("apt", Assert::Apt),
 ];
 
 const ACTIONS: [(&str, Action); 17] = [

@@ -122,7 +122,7 @@ fn is_wanted(wish: &PackageWish, context: &Context<'_>) -> bool {
 }
 
 /// Whether the installed version is the wanted one.
-fn matches(package: &Package, version: &str) -> bool {
+pub(super) fn matches(package: &Package, version: &str) -> bool {
     match package.version.as_deref() {
         None => true,
         Some(wanted) => match wanted.strip_suffix('*') {

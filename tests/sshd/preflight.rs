@@ -1,5 +1,7 @@
 //! `kbootstrap preflight` shows every problem of all machines at once.
 
+use serde_json::json;
+
 use crate::hostile::{Cluster, INVENTORY, Machine};
 
 /// Replaces `base64`, which encodes everything that a node reports: little memory, one CPU and a full disk.
@@ -10,51 +12,60 @@ sed 's/\(MemTotal: *\)[0-9]*/\1999999/; s#\(cpu/online.\)[0-9,-]*#\10#; s#[0-9]*
 /// Replaces `timeout`: disks and connections are too slow.
 const SLOW: &str = r#"case "$*" in *" dd "* | *" bash "*) exit 124 ;; *) exec /usr/bin/timeout "$@" ;; esac"#;
 
-/// Replaces `ip`: a VPN uses addresses of the service network.
-const VPN: &str = r#"case $1 in route) echo '10.100.0.0/16 via 10.77.0.9 dev eth0' ;; *) exec /sbin/ip "$@" ;; esac"#;
+/// Replaces `ip`: one network interface and one route.
+fn ip(address: &str, mtu: u32, route: &str) -> String {
+    let addresses = json!([{"family": "inet", "local": address, "prefixlen": 24}]);
+    let links = json!([{"ifname": "eth0", "address": format!("mac-{address}"), "mtu": mtu, "addr_info": addresses}]);
+    format!("case $1 in -j) echo '{links}' ;; route) echo '{route} via 10.77.0.9 dev eth0' ;; esac")
+}
+
+/// Nothing listens there.
+const DEAD_PROXY: &str = "Acquire::https::Proxy \"http://127.0.0.1:1\";\nAcquire::Retries::Delay false;\n";
+
+const HELD: &str = "Package: kubectl\nStatus: hold ok installed\nVersion: 1.28.2-1.1\nArchitecture: all\n\
+                    Maintainer: nobody\nDescription: kubectl\n";
 
 const NGINX: &str = r#"echo 'LISTEN 0 511 0.0.0.0:10250 0.0.0.0:* users:(("nginx",pid=7,fd=3))'"#;
 
 const OLD_UBUNTU: &str = "ID=ubuntu\nVERSION_ID=\"20.04\"\nPRETTY_NAME=\"Ubuntu 20.04.6 LTS\"\n";
 
-/// Node, check and the beginning of the reason.
-const PROBLEMS: [(&str, &str, &str); 13] = [
-    ("cp1", "no overlap with the pod and service networks", "the route to 10.100.0.0/16 is in the cluster's"),
-    ("cp1", "DNS servers that pods can use", "/etc/resolv.conf names a DNS server on the machine itself"),
-    ("cp1", "memory", "976 MiB of memory; a control-plane needs 1700 MiB"),
-    ("cp1", "disk", "/var/lib has 0 MiB free"),
-    ("cp1", "free ports", "ports that Kubernetes needs are in use: 10250 (nginx)"),
-    ("cp1", "disk is fast enough for etcd", "50 synced writes to /var/lib took more than 20 s"),
-    ("w1", "operating system", "Ubuntu 20.04.6 LTS is not supported"),
-    ("w1", "node IP", "no network interface has the address 10.77.0.2"),
-    ("w1", "clock", "its clock differs from the other nodes by +"),
-    ("w1", "no other Kubernetes installation", "/etc/cni/net.d/10-calico.conflist is from another pod network"),
-    ("w1", "nodes reach each other", "w1 can't reach cp1 (10.77.0.1) on TCP port"),
-    ("w2", "systemd", "PID 1 is not systemd"),
-    ("w2", "unique machine-id and MAC addresses", "cp1 has the same machine-id"),
-];
-
+/// The checks of cgroups and kernel modules are missing, because these machines have no kernel of their own.
 #[test]
 fn all_problems_are_shown_at_once() {
     let mut cluster = Cluster::new();
-    let bad = |machine: Machine| {
-        // Without CA certificates, repositories and registries aren't tested.
-        let machine = machine.file("/etc/ssl/certs/ca-certificates.crt", "").program("timeout", SLOW);
-        machine.file("/etc/machine-id", "0123456789abcdef0123456789abcdef\n")
+    // Without CA certificates, repositories and registries aren't tested.
+    let offline = |machine: Machine| machine.file("/etc/ssl/certs/ca-certificates.crt", "");
+    let bad = |machine: Machine, id: &str| {
+        let machine = machine.file("/etc/machine-id", id.repeat(32)).file("/etc/resolv.conf", "nameserver 10.0.0.1\n");
+        let machine = machine.file("/var/lib/dpkg/status", "").file("/etc/apt/apt.conf", DEAD_PROXY);
+        machine.program("timeout", SLOW).program("nft", ":").program("ss", ":").program("lslocks", ":")
     };
-    let first = bad(Machine::control_plane("cp1")).file("/etc/resolv.conf", "nameserver 127.0.0.1\n");
-    cluster.add(first.program("base64", SMALL).program("ip", VPN).program("ss", NGINX));
-    let second = bad(Machine::worker("w1")).file("/etc/os-release", OLD_UBUNTU);
-    let second = second.file("/etc/cni/net.d/10-calico.conflist", "{}");
-    cluster.add(second.program("date", "exec /usr/bin/date -d '100 seconds' \"$@\""));
-    cluster.add(bad(Machine::worker("w2")));
-    let ran = cluster.run(&["preflight", INVENTORY]);
-    assert_eq!(ran.code, Some(1), "{ran}");
-    for (node, check, reason) in PROBLEMS {
-        let words = format!("\n{node}  {check}\n  {reason}");
-        assert!(ran.stdout.contains(&words), "{words:?} is missing: {ran}");
-    }
-    assert!(ran.stdout.contains(" CPU; a control-plane needs 2"), "{ran}");
+    cluster.add(
+        bad(offline(Machine::control_plane("cp1")), "a")
+            .file("/etc/resolv.conf", "nameserver 127.0.0.1\n")
+            .program("base64", SMALL)
+            .program("ip", &ip("10.77.0.1", 9000, "10.100.0.0/16"))
+            .program("ss", NGINX),
+    );
+    cluster.add(
+        bad(offline(Machine::worker("w1")), "a")
+            .file("/etc/os-release", OLD_UBUNTU)
+            .file("/etc/cni/net.d/10-calico.conflist", "{}")
+            .file("/var/lib/dpkg/status", HELD)
+            .program("ip", &ip("10.77.0.2", 1500, "default"))
+            .program("date", "exec /usr/bin/date -d '1 day' \"$@\""),
+    );
+    cluster.add(
+        bad(Machine::worker("w2"), "b")
+            .program("curl", "exit 7")
+            .program("ip", &ip("10.0.2.15", 1500, "default"))
+            .program("lslocks", "echo 7 /var/lib/dpkg/lock-frontend")
+            .program("ps", "echo 90000 apt-get"),
+    );
+    let ran = cluster.run(&["preflight", INVENTORY]).to_string();
+    let (before, offset) = ran.split_once("other nodes by +").unwrap_or_else(|| panic!("{ran}"));
+    let after = offset.trim_start_matches(|letter| letter != ' ');
+    insta::assert_snapshot!("bad_machines", format!("{before}other nodes by +86400.0{after}"));
     assert!(cluster.written().iter().all(|path| !path.contains("runs")), "nothing was run");
 }
 

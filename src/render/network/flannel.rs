@@ -22,7 +22,7 @@ pub fn image(spec: &ClusterSpec) -> String {
 }
 
 /// The size of the VXLAN header. flannel subtracts it from the configured MTU.
-const VXLAN_OVERHEAD: u16 = 50;
+pub const VXLAN_OVERHEAD: u16 = 50;
 
 /// All objects, starting with the namespace.
 pub fn manifests(spec: &ClusterSpec) -> ManifestSet {

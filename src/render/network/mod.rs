@@ -4,6 +4,8 @@ mod flannel;
 mod kube_router;
 mod routed;
 
+pub use flannel::VXLAN_OVERHEAD;
+
 use serde_json::{Map, Value, json};
 
 use super::yaml;

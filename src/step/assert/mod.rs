@@ -1,6 +1,7 @@
 //! Conditions that are checked before any change. If one doesn't hold, the plan refuses to run, with a reason and a hint.
 //! Conditions that only matter for joining a cluster aren't checked again later.
 
+mod apt;
 mod clock;
 mod identity;
 mod machine;
@@ -15,6 +16,7 @@ pub fn reads(assert: Assert) -> Vec<Read> {
     match assert {
         Assert::Kernel => machine::kernel_reads(),
         Assert::Networks => network::reads(),
+        Assert::Apt => apt::reads(),
         _ => Vec::new(),
     }
 }
@@ -35,6 +37,8 @@ pub fn judge(assert: Assert, context: &Context<'_>) -> Verdict {
         Assert::NodeIp => network::node_ip(context),
         Assert::Networks => network::networks(context),
         Assert::Dns => network::dns(context),
+        Assert::Mtu => network::mtu(context),
+        Assert::Apt => apt::judge(context),
     }
 }
 

@@ -4,14 +4,15 @@ use std::net::IpAddr;
 
 use super::{Context, skip_hint};
 use crate::model::{
-    cluster::{API_SERVER_PORT, EndpointKind, KUBELET_PORT},
+    cluster::{API_SERVER_PORT, EndpointKind, KUBELET_PORT, NetworkKind},
     etcd::EtcdLayout,
     facts::Facts,
     net::{Cidr, HasFamily},
+    node::NodeSpec,
     observe::Read,
     plan::Verdict,
 };
-use crate::render::network::LINKS;
+use crate::render::network::{LINKS, VXLAN_OVERHEAD};
 use crate::step::op;
 
 pub fn node_ip(context: &Context<'_>) -> Verdict {
@@ -27,6 +28,34 @@ pub fn node_ip(context: &Context<'_>) -> Verdict {
             )
         }
     }
+}
+
+/// With a wrong MTU, connections between pods start, and then hang at the first large packet.
+pub fn mtu(context: &Context<'_>) -> Verdict {
+    let overhead = match context.spec.network.kind {
+        NetworkKind::Flannel => VXLAN_OVERHEAD.into(),
+        NetworkKind::Routed => 0,
+        NetworkKind::None => return Verdict::Satisfied,
+    };
+    let own = context.seen.facts.link_with(&context.node.node_ip());
+    let Some(own) = own.filter(|_| !context.has_joined()) else { return Verdict::Satisfied };
+    let of = |node: &NodeSpec| Some(context.facts.get(&node.name)?.link_with(&node.node_ip())?.mtu);
+    let all = context.spec.nodes.iter().filter_map(|node| Some((of(node)?, &node.name)));
+    let (conflict, least) = match (context.spec.network.mtu, all.filter(|(mtu, _)| *mtu != own.mtu).min()) {
+        (Some(pods), _) if u32::from(pods.bytes()) + overhead > own.mtu => {
+            (format!("`mtu = {}` needs {}", pods.bytes(), u32::from(pods.bytes()) + overhead), own.mtu)
+        }
+        (None, Some((mtu, node))) => (format!("{node} has {mtu}"), mtu.min(own.mtu)),
+        _ => return Verdict::Satisfied,
+    };
+    op::refused(
+        format!("the MTU of {} is {}, but {conflict}", own.name, own.mtu),
+        format!(
+            "change the MTU, or set `mtu = {}` under [network]; {}",
+            least.saturating_sub(overhead),
+            skip_hint("mtu")
+        ),
+    )
 }
 
 /// The command that lists the machine's routes.

@@ -2,11 +2,11 @@
 
 use crate::{
     model::{
-        cluster::NetworkKind,
+        cluster::{Mtu, NetworkKind},
         etcd::EtcdLayout,
         facts::{ClusterIdentity, Disk, Facts, Link, ListeningPort},
         live::Cluster,
-        observe::CommandSeen,
+        observe::{CommandSeen, PackageSeen},
     },
     step::{
         assert::*,
@@ -40,7 +40,7 @@ fn link(name: &str, mac: &str, address: &str) -> Link {
     Link { name: name.into(), mac: mac.into(), mtu: 1500, addresses: vec![address.into()] }
 }
 
-const ALL: [Assert; 13] = [
+const ALL: [Assert; 15] = [
     Assert::Os,
     Assert::Systemd,
     Assert::Kernel,
@@ -54,6 +54,8 @@ const ALL: [Assert; 13] = [
     Assert::NodeIp,
     Assert::Networks,
     Assert::Dns,
+    Assert::Mtu,
+    Assert::Apt,
 ];
 
 #[test]
@@ -267,5 +269,31 @@ fn joined_machine_is_not_checked_again() {
     world.seen.facts.clock.offset_s = Some(100.0);
     for assert in [Assert::Os, Assert::Memory, Assert::Cpus, Assert::Disk, Assert::Ports, Assert::Clock] {
         assert!(matches!(verdict(&world, "cp2", assert), Verdict::Satisfied), "{assert:?}");
+    }
+}
+
+#[test]
+fn different_mtus_need_one_for_pods_that_fits() {
+    let mut world = suitable();
+    let jumbo = Link { mtu: 9000, ..link("eth0", "52:54:00:00:00:01", "10.0.0.11/24") };
+    world.facts.insert("cp1".parse().unwrap(), Facts { links: vec![jumbo], ..Facts::default() });
+    assert_eq!(reason(verdict(&world, "cp2", Assert::Mtu)), "the MTU of eth0 is 1500, but cp1 has 9000");
+    world.spec.network.mtu = Mtu::new(1451).ok();
+    assert_eq!(reason(verdict(&world, "cp2", Assert::Mtu)), "the MTU of eth0 is 1500, but `mtu = 1451` needs 1501");
+    world.spec.network.mtu = Mtu::new(1450).ok();
+    assert!(matches!(verdict(&world, "cp2", Assert::Mtu), Verdict::Satisfied));
+}
+
+#[test]
+fn only_holds_at_other_versions_are_refused() {
+    let held = |version: Option<&str>| {
+        let mut world = suitable();
+        let seen = PackageSeen { version: version.map(Into::into), held: true, ..PackageSeen::default() };
+        world.seen.packages.insert("kubectl".into(), seen);
+        verdict(&world, "cp2", Assert::Apt)
+    };
+    assert!(reason(held(Some("1.28.2-1.1"))).ends_with("than the cluster needs: kubectl"));
+    for ours in [None, Some("1.30.14-1.1")] {
+        assert!(matches!(held(ours), Verdict::Satisfied), "{ours:?}");
     }
 }

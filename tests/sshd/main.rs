@@ -25,6 +25,7 @@ mod scripts;
 mod scripts_of_a_plan;
 mod sessions;
 mod shells;
+mod status;
 mod sudo;
 mod trips;
 mod witness;

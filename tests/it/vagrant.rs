@@ -96,6 +96,19 @@ fn a_second_run_keeps_changes_and_replaces_new_vms() {
 }
 
 #[test]
+fn a_vm_can_change_its_address_but_cannot_run_commands() {
+    let vms = Vms::new();
+    let add = |address, host_key| {
+        let arguments = ["add", "w1", "worker", address, host_key, "ubuntu", "key"];
+        Command::new(vms.path("inventory")).args(arguments).output().unwrap().status.success()
+    };
+    assert!(!add("10.0.0.1", "ssh-ed25519 A|;e>ran;#") && !add("1|;e>ran;#", "ssh-ed25519 A"));
+    assert!(!vms.path("ran").exists());
+    assert!(add("10.0.0.1", "ssh-ed25519 A") && add("10.0.0.2", "ssh-ed25519 A"));
+    assert!(vms.read("kbootstrap.toml").contains("10.0.0.2"));
+}
+
+#[test]
 fn down_deletes_only_the_vms_of_the_cluster() {
     let vms = Vms::new();
     vms.multipass("up");

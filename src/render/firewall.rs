@@ -101,7 +101,7 @@ fn command(firewall: &Firewall, opening: &Opening) -> String {
     match firewall {
         Firewall::Ufw => format!("sudo ufw allow proto {protocol} from {from} to any port {ports}"),
         Firewall::Firewalld => format!("sudo firewall-cmd --permanent --zone=trusted --add-source={from}"),
-        Firewall::Nftables(chain) if chain.ends_with(" INPUT") => {
+        Firewall::Nftables(chain) if ["ip filter INPUT", "ip6 filter INPUT"].contains(&chain.as_str()) => {
             let tool = if is_v6 { "ip6tables" } else { "iptables" };
             format!("sudo {tool} -I INPUT -s {from} -p {protocol} -m multiport --dports {ports} -j ACCEPT")
         }
@@ -235,10 +235,14 @@ mod tests {
             add rule inet host kbootstrap_input ip saddr 10.77.0.12 udp dport { 8472 } accept\n\
             add rule inet host kbootstrap_input ip saddr 10.244.0.0/16 tcp dport { 6443,10250 } accept\n\
             nft -f -\nadd chain inet host kbootstrap_forward\nflush chain inet host kbootstrap_forward\n\
-            add rule inet host kbootstrap_forward iifname { \"cni0\", \"flannel.1\", \"flannel-v6.1\", \"kube-bridge\" } accept\n\
-            add rule inet host kbootstrap_forward oifname { \"cni0\", \"flannel.1\", \"flannel-v6.1\", \"kube-bridge\" } accept\n\
+            add rule inet host kbootstrap_forward iifname PODS accept\n\
+            add rule inet host kbootstrap_forward oifname PODS ct state established,related accept\n\
+            add rule inet host kbootstrap_forward oifname PODS ct status dnat accept\n\
+            add rule inet host kbootstrap_forward ip saddr 10.77.0.12 oifname PODS accept\n\
+            add rule inet host kbootstrap_forward ip saddr 10.244.0.0/16 oifname PODS accept\n\
             insert rule inet host forward jump kbootstrap_forward\n";
-        assert_eq!(calls("open"), wanted);
+        let pods = r#"{ "cni0", "flannel.1", "flannel-v6.1", "kube-bridge" }"#;
+        assert_eq!(calls("open"), wanted.replace("PODS", pods));
     }
 
     #[test]

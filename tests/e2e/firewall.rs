@@ -22,8 +22,10 @@ table inet filter {
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn closed_ports_are_reported_and_opened_on_request() {
     let lab = Lab::up("firewall", Shape::of(1, 1));
-    for node in ["cp1", "w1"] {
-        lab.ssh(node, &format!("echo '{RULES}' | sudo tee /etc/nftables.conf > /dev/null")).success();
+    // Such a chain looks like one of iptables, and its answer like that of a closed port.
+    let rejects = RULES.replace("chain input", "chain INPUT").replace("22 accept", "22 accept; reject");
+    for (node, rules) in [("cp1", rejects.as_str()), ("w1", RULES)] {
+        lab.ssh(node, &format!("echo '{rules}' | sudo tee /etc/nftables.conf > /dev/null")).success();
         lab.ssh(node, "sudo systemctl enable --now nftables").success();
     }
     let inventory = lab.inventory().display().to_string();
@@ -34,7 +36,7 @@ fn closed_ports_are_reported_and_opened_on_request() {
         for words in [
             "cp1 can't reach w1 (10.77.0.21) on TCP port 10250",
             "w1 can't reach cp1 (10.77.0.11) on TCP port 6443",
-            "sudo nft 'insert rule inet filter input ip saddr 10.77.0.21 tcp dport { 6443,10250 } accept'",
+            "sudo nft 'insert rule inet filter INPUT ip saddr 10.77.0.21 tcp dport { 6443,10250 } accept'",
         ] {
             assert!(output.contains(words), "{words:?} is missing: {refused}");
         }

@@ -36,28 +36,29 @@ kb_iptables() {
 }
 
 # kb_chains: hook, family, table and name of each chain of nftables that filters packets to this machine or to its pods.
-# The names of iptables' chains are in capitals. kube-proxy can use nftables, too.
+# iptables and kube-proxy can use nftables, too, and their chains are left out.
 kb_chains() {
   nft list chains | awk '
     $1 == "table" { family = $2; table = $3 }
     $1 == "chain" { chain = $2 }
+    (family " " table " " chain) ~ /^ip6? (filter|mangle|security) (INPUT|FORWARD)$/ { next }
     $1 == "type" && $2 == "filter" && $4 ~ /^(input|forward)$/ && family ~ /^(inet|ip|ip6)$/ &&
-      table != "kube-proxy" && chain !~ /^(INPUT|FORWARD)$/ { print $4, family, table, chain }'
+      table != "kube-proxy" { print $4, family, table, chain }'
 }
 
 # kb_rules HOOK FAMILY: what a chain must accept, in the syntax of nftables.
 kb_rules() {
+  kb_rest='\2 dport { \3 }'
   if [ "$1" = forward ]; then
-    # The interfaces of the pods. For iptables, the pod network and kube-proxy add such rules themselves.
+    # Pods get answers, connections to Services, and connections from nodes and pods. For iptables, the pod network and
+    # kube-proxy add their own rules.
     kb_pods='{ "cni0", "flannel.1", "flannel-v6.1", "kube-bridge" }'
-    printf '%s accept\n' "iifname $kb_pods" "oifname $kb_pods"
-    return
+    kb_rest="oifname $kb_pods"
+    printf '%s accept\n' "iifname $kb_pods" "$kb_rest ct state established,related" "$kb_rest ct status dnat"
   fi
   for kb_family in ip ip6; do
     case $2 in
-      inet | "$kb_family")
-        kb_of "$kb_family" | sed "s/\(.*\) \(.*\) \(.*\)/$kb_family saddr \1 \2 dport { \3 } accept/"
-        ;;
+      inet | "$kb_family") kb_of "$kb_family" | sed "s/\(.*\) \(.*\) \(.*\)/$kb_family saddr \1 $kb_rest accept/" | uniq ;;
     esac
   done
 }

@@ -34,6 +34,8 @@ else
   if [ "$kb_now" != "$kb_was" ] || ! systemctl -q is-active -- "$kb_unit"; then
     # An invalid configuration must not stop the running daemon.
     kb_check
+    # NeedDaemonReload misses a unit's first drop-in, because systemd remembers that there was no folder.
+    if printf '%s\n' "$kb_now" | grep -v '^absent ' | grep -qF "/$kb_unit.d/"; then systemctl daemon-reload; fi
     # Only a restart applies changes of the unit's own file.
     kb_act=restart
     if [ -n "$kb_own" ] && [ "$(kb_own_line "$kb_now")" = "$(kb_own_line "$kb_was")" ]; then

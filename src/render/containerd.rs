@@ -28,6 +28,9 @@ pub fn config(spec: &ClusterSpec) -> String {
             // Must be the image that kubeadm pulls. With containerd's default, every pod in an air-gapped network would wait
             // for an image that isn't there.
             "sandbox_image": spec.release.pause_image(&spec.image_repository),
+            // Otherwise, a power failure soon after a pull leaves an image with empty files, which is never pulled again.
+            // Debian 12's containerd is too old for this, and ignores it.
+            "image_pull_with_sync_fs": true,
             // Debian's build looks in /usr/lib/cni, but pod networks install their plugins here.
             "cni": {"bin_dir": "/opt/cni/bin", "conf_dir": "/etc/cni/net.d"},
             "containerd": {

@@ -28,6 +28,25 @@ kb_write() (
     sync "$kb_draft" && mv -fT "$kb_draft" "$kb_path"
 )
 
+# kb_flush [TEST…]: writes kubeadm's files to the disk, or only those that pass these tests of `find`. Flushing the whole file
+# system would stall etcd. Files that disappear in the meantime are no error.
+kb_flush() {
+  find /etc/kubernetes /var/lib/kubelet/*.yaml /var/lib/kubelet/*.env /var/lib/kubelet/pki \
+    -name 'kubeadm-backup-etcd-*' -prune -o \( -type f -o -type d \) "$@" -exec sync {} + 2> /dev/null || :
+}
+
+# kb_flushing COMMAND…: runs kubeadm, and flushes its files while it runs. It never does that itself, so a power failure would leave
+# etcd's data with empty certificates and manifests.
+kb_flushing() {
+  local kb_flusher kb_result
+  while sleep 0.5; do kb_flush -newerct '3 seconds ago'; done > /dev/null 2>&1 &
+  kb_flusher=$! kb_result=0
+  "$@" || kb_result=$?
+  kill "$kb_flusher" || :
+  kb_flush
+  return "$kb_result"
+}
+
 # kb_new_aside [SUFFIX]: creates a folder for files that are about to be replaced, and sets $kb_aside to it.
 # kbootstrap never deletes it.
 kb_new_aside() {

@@ -9,7 +9,7 @@ kb_token=$(cat "$KB_IN/token")
 # failure, prints the last lines without the token. They are few, so that kubeadm's own error on standard error stays
 # visible above them. grep reads the token from a file, because every user of the machine can see its arguments.
 kb_kubeadm() {
-  kubeadm "$@" > "$KB_IN/kubeadm.log" || {
+  kb_flushing kubeadm "$@" > "$KB_IN/kubeadm.log" || {
     kb_status=$?
     grep -v -F -f "$KB_IN/token" "$KB_IN/kubeadm.log" | tail -n 6 >&2
     exit "$kb_status"

@@ -12,7 +12,7 @@ if [ "$kb_verb" = apply ]; then set -- "$kb_tag" --yes "$@"; fi
 if [ -n "$kb_same_etcd" ]; then set -- "$@" --etcd-upgrade=false; fi
 # This phase would point kubelet at the local API server.
 if [ "$kb_local_mode" = true ]; then set -- "$@" --skip-phases=kubeconfig; fi
-kubeadm upgrade "$kb_verb" "$@"
+kb_flushing kubeadm upgrade "$kb_verb" "$@"
 if [ -n "$kb_same_etcd" ]; then
   for kb_name in etcd-server etcd-peer etcd-healthcheck-client; do kubeadm certs renew "$kb_name" > /dev/null; done
 fi
@@ -25,4 +25,5 @@ if [ -e /var/lib/kubelet/kubeadm-flags.env ]; then
   sed -i 's#\(--pod-infra-container-image=\)[^ "]*#\1'"$kb_pause_image#" /var/lib/kubelet/kubeadm-flags.env
 fi
 
+kb_flush
 kb_write "$kb_stamp" 644 root:root echo "$kb_tag $kb_verb"

@@ -49,7 +49,9 @@ pub(super) async fn run(
     let cause = format!("{} of {} conditions don't hold: {}", names.len(), all.len(), names.join(", "));
     // A condition names what is missing. The pods say why.
     missing.extend(session.call(|client| async move { view::troubles(&client).await }).await.unwrap_or_default());
-    Err(ActionError::new(WHAT, cause).details(missing).hint("run `kbootstrap status` to see whether it recovers"))
+    Err(ActionError::new(WHAT, cause)
+        .details(missing)
+        .hint("run `kbootstrap status --test` to see whether it recovers"))
 }
 
 /// The conditions from the API: returns as soon as all are good enough, or at the time limit.

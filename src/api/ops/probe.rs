@@ -24,16 +24,15 @@ use crate::model::name::NodeName;
 const MARK: &str = "kbootstrap/health-check";
 /// How many nodes get a pod. More would load a large cluster without telling much more.
 const MOST: usize = 16;
-/// Time limit for the pods to start and finish. On slow machines, they start only after a minute.
-const LIMIT: Duration = Duration::from_secs(180);
+/// Time limit for the server to start, and then for the clients to finish. On slow machines, pods start only after minutes.
+const LIMIT: Duration = Duration::from_secs(240);
 const PORT: u16 = 8080;
 
 /// Runs the probe on these nodes and always removes its pods.
 pub(super) async fn probe(session: &Session, nodes: &[NodeName], image: &str) -> Condition {
     let nodes = spread(nodes);
     let namespace = format!("{HEALTH_CHECK_NAMESPACE}{:05x}", rand::rng().random_range(0..1_u32 << 20));
-    let until = Instant::now() + LIMIT;
-    let missing = match session.call(|client| ask(client, &namespace, &nodes, image, until)).await {
+    let missing = match session.call(|client| ask(client, &namespace, &nodes, image)).await {
         Ok(missing) => missing,
         Err(error) => vec![error.to_string()],
     };
@@ -49,13 +48,7 @@ fn spread(nodes: &[NodeName]) -> Vec<&NodeName> {
 }
 
 /// Starts the pods and returns what they couldn't reach.
-async fn ask(
-    client: Client,
-    namespace: &str,
-    nodes: &[&NodeName],
-    image: &str,
-    until: Instant,
-) -> Result<Vec<String>, KubeError> {
+async fn ask(client: Client, namespace: &str, nodes: &[&NodeName], image: &str) -> Result<Vec<String>, KubeError> {
     // One at a time: each needs the one before. The pods get their own service account, because the namespace's default
     // one is created a moment later.
     for object in [namespace_object(namespace), account(namespace)] {
@@ -66,44 +59,46 @@ async fn ask(
     let Some(last) = nodes.last() else { return Ok(Vec::new()) };
     let server = pod(namespace, "server", last, image, &json!({"role": "server"}), &[("server", serve())]);
     let clients = nodes.iter().map(|node| {
-        // Connect to a Service address, because it's known before the pod behind it runs.
         let asks = [
             ("dns", connect("kubernetes.default.svc:443")),
             ("pods", connect(&format!("{}:{PORT}", bracketed(address)))),
         ];
         pod(namespace, &format!("from-{node}"), node, image, &json!({"role": "client"}), &asks)
     });
-    try_join_all([server].into_iter().chain(clients).map(|object| apply(&client, object))).await?;
-    answers(client, namespace, nodes.len(), until).await
+    // Otherwise, clients on fast machines would give up before the server has started on a slow one.
+    apply(&client, server).await?;
+    let missing = wait(&client, namespace, 1).await;
+    if !missing.is_empty() {
+        return Ok(missing);
+    }
+    try_join_all(clients.map(|object| apply(&client, object))).await?;
+    Ok(wait(&client, namespace, 1 + nodes.len()).await)
 }
 
-/// Waits until every client has finished, and returns the failures.
-async fn answers(client: Client, namespace: &str, count: usize, until: Instant) -> Result<Vec<String>, KubeError> {
-    let api: Api<Pod> = Api::namespaced(client, namespace);
+/// Waits until this many pods are done, and returns their failures. The server is done when it runs.
+async fn wait(client: &Client, namespace: &str, count: usize) -> Vec<String> {
+    let until = Instant::now() + LIMIT;
+    let is_done = |pod: &&Pod| match pod.label("role") {
+        Some("client") => matches!(pod.phase(), "Succeeded" | "Failed"),
+        _ => pod.phase() == "Running",
+    };
+    let api: Api<Pod> = Api::namespaced(client.clone(), namespace);
     let mut pods = std::collections::BTreeMap::new();
     let mut events = watcher(api, watcher::Config::default()).default_backoff().applied_objects().boxed();
-    loop {
+    while pods.values().filter(is_done).count() < count {
         match timeout_at(until, events.next()).await {
             Ok(Some(Ok(pod))) => drop(pods.insert(pod.name(), pod)),
             Ok(Some(Err(error))) => tracing::debug!(%error, "watching probe pods"),
             Ok(None) | Err(_) => break,
         }
-        let clients = || pods.values().filter(|pod| pod.label("role") == Some("client"));
-        if clients().filter(|pod| matches!(pod.phase(), "Succeeded" | "Failed")).count() == count {
-            return Ok(clients().flat_map(failures).collect());
-        }
     }
-    let waiting = pods.values().filter(|pod| match pod.label("role") {
-        Some("client") => pod.phase() != "Succeeded",
-        _ => pod.phase() != "Running",
+    let late = pods.values().filter(|pod| !is_done(pod)).map(|pod| {
+        let seen = pod.seen();
+        let why = seen.why.filter(|why| !why.is_empty()).unwrap_or_else(|| "no result in time".to_owned());
+        format!("pod {} on {}: {why}", pod.name(), seen.node.unwrap_or_default())
     });
-    Ok(waiting
-        .map(|pod| {
-            let seen = pod.seen();
-            let why = seen.why.filter(|why| !why.is_empty()).unwrap_or_else(|| "no result in time".to_owned());
-            format!("pod {} on {}: {why}", pod.name(), seen.node.unwrap_or_default())
-        })
-        .collect())
+    let unseen = (pods.len() < count).then(|| format!("the API reported only {} of {count} pods", pods.len()));
+    pods.values().flat_map(failures).chain(late).chain(unseen).collect()
 }
 
 fn failures(pod: &Pod) -> Vec<String> {

@@ -42,12 +42,14 @@ const DESCRIPTORS: u32 = 4 * MAX_CONNECTIONS;
 /// it takes 2.5 to 3.4 s. Health checks resume their TLS session, so a check per second doesn't cost the API server a signature
 /// each time.
 pub fn config(spec: &ClusterSpec, node: &NodeSpec) -> String {
+    // With nowhere else to go, a failed check would only cut off an API server that is slow.
+    let unchecked = if spec.control_planes().count() == 1 { " no-check" } else { "" };
     let servers: String = spec
         .control_planes()
         .map(|server| {
             let backup = if node.is_control_plane() && server.name != node.name { " backup" } else { "" };
             format!(
-                "    server {} {}{backup}\n",
+                "    server {} {}{backup}{unchecked}\n",
                 server.name,
                 std::net::SocketAddr::new(server.node_ip(), API_SERVER_PORT)
             )
@@ -157,6 +159,13 @@ mod tests {
             servers,
             ["    server cp1 10.77.0.11:6443", "    server cp2 10.77.0.12:6443", "    server cp3 10.77.0.13:6443"]
         );
+    }
+
+    #[test]
+    fn the_only_server_is_never_marked_down() {
+        let mut spec = sample::cluster();
+        spec.nodes.truncate(1);
+        assert!(config(&spec, &spec.nodes[0]).ends_with("server cp1 10.77.0.11:6443 no-check\n"));
     }
 
     #[test]

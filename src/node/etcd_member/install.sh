@@ -18,6 +18,7 @@ if [ ! -x "$kb_programs/etcd" ]; then
   for kb_program in etcd etcdctl etcdutl; do
     install -m 755 "$kb_root/usr/local/bin/$kb_program" "$kb_programs.part/"
   done
+  find "$kb_programs.part" -exec sync {} +
   mv -T "$kb_programs.part" "$kb_programs"
 fi
 

@@ -30,3 +30,4 @@ for kb_server in $kb_servers; do
     exit 1
   }
 done
+kb_flush

@@ -18,4 +18,5 @@ for kb_ca in $kb_cas; do
 done
 cp "$kb_draft/old/ca.crt" "$kb_draft/signing.crt"
 rm -rf "$kb_rotation"
+find "$kb_draft" -exec sync {} +
 mv -T "$kb_draft" "$kb_rotation"

@@ -3,7 +3,7 @@
 
 use crate::{
     model::{believed, etcd::EtcdLayout, op::Op},
-    render::etcd,
+    render::{etcd, kubeadm},
     shell,
     step::{Context, op},
 };
@@ -57,7 +57,7 @@ pub fn functions(context: &Context<'_>) -> String {
         &[
             ("kb_url", &format!("https://{}", std::net::SocketAddr::new(leader, EtcdLayout::CLIENT_PORT))),
             ("kb_etcd_layout", &spec.etcd),
-            ("kb_version", &spec.kubernetes().tag()),
+            ("kb_keys_config", &kubeadm::client_keys(spec, node)),
             ("kb_own_name", &node.name),
             ("kb_own_url", &etcd::peer_url(node)),
         ],

@@ -61,13 +61,26 @@ pub fn init(spec: &ClusterSpec, node: &NodeSpec, facts: NodeFacts) -> String {
     init["nodeRegistration"]["imagePullPolicy"] = json!("Never");
     set_timeouts(&mut init, api);
     extra_args::convert(&mut init, api);
-    yaml::documents(&[init, new_cluster(spec), kubelet(spec), kube_proxy(spec)])
+    yaml::documents(&[init, with_ecdsa(cluster(spec), spec), kubelet(spec), kube_proxy(spec)])
 }
 
-/// A new cluster gets ECDSA keys, like its CAs. kubeadm's RSA keys take seconds on each control plane, while all other nodes wait.
-/// This isn't part of [`cluster`], because RSA keys are no reason to change a running cluster.
-fn new_cluster(spec: &ClusterSpec) -> Value {
-    let mut config = cluster(spec);
+/// The configuration for the phases of `kubeadm init` that create a client certificate.
+pub fn client_keys(spec: &ClusterSpec, node: &NodeSpec) -> String {
+    let api = spec.kubernetes().kubeadm_api().as_str();
+    let init = json!({
+        "apiVersion": api,
+        "kind": "InitConfiguration",
+        "localAPIEndpoint": local_api(node),
+        "nodeRegistration": {"criSocket": spec.runtime_of(node).cri_socket()},
+    });
+    let cluster =
+        json!({"apiVersion": api, "kind": "ClusterConfiguration", "kubernetesVersion": spec.kubernetes().tag()});
+    yaml::documents(&[init, with_ecdsa(cluster, spec)])
+}
+
+/// Lets kubeadm create ECDSA keys, like those of the CAs. RSA keys take seconds on each control plane, while all other nodes wait.
+/// This isn't part of [`cluster()`], because RSA keys are no reason to change a running cluster.
+fn with_ecdsa(mut config: Value, spec: &ClusterSpec) -> Value {
     match spec.kubernetes().kubeadm_api() {
         KubeadmApi::V1Beta3 => config["featureGates"][ECDSA_GATE] = json!(true),
         KubeadmApi::V1Beta4 => config["encryptionAlgorithm"] = json!("ECDSA-P256"),

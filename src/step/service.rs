@@ -43,7 +43,7 @@ fn masked(service: &Service, unit: &UnitSeen) -> Verdict {
     let name = &service.unit;
     // Check again, because a unit that appeared since then belongs to someone else.
     let script = format!(
-        "if [ \"$(systemctl show -p LoadState --value -- {unit})\" = not-found ]; then systemctl -q mask -- {unit}; fi",
+        "if [ \"$(systemctl show -p LoadState --value -- {unit})\" = not-found ]; then systemctl -q --no-reload mask -- {unit}; fi",
         unit = quote(name)
     );
     let diff = vec![format!("+ {name} masked, so that its package doesn't start it")];

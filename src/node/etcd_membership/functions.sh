@@ -3,9 +3,9 @@
 # kb_healthcheck: makes sure that the client certificate exists. This node has the CA's key, so it can sign the
 # certificate itself. A member that runs as a service already has its own.
 kb_healthcheck() {
-  [ "$kb_etcd_layout" = service ] || [ -s "$kb_etcd_crt" ] ||
-    kubeadm init phase certs etcd-healthcheck-client --cert-dir /etc/kubernetes/pki --kubernetes-version "$kb_version" \
-      > /dev/null
+  if [ "$kb_etcd_layout" = service ] || [ -s "$kb_etcd_crt" ]; then return 0; fi
+  printf %s "$kb_keys_config" > "$KB_IN/keys.yaml"
+  kubeadm init phase certs etcd-healthcheck-client --config "$KB_IN/keys.yaml" > /dev/null
 }
 
 # kb_ask URL [OPTION…]: calls an etcd member, and doesn't wait long for the answer.

@@ -23,8 +23,9 @@ kb_digest() {
 # kb_own_line LINES: the line of the unit's own file.
 kb_own_line() { printf '%s\n' "$1" | grep -F "  $kb_own"; }
 
-if [ "$(systemctl show -p NeedDaemonReload --value -- "$kb_unit")" = yes ]; then systemctl daemon-reload; fi
+# This comes first, because it also reloads systemd.
 systemctl -q is-enabled -- "$kb_unit" > /dev/null 2>&1 || systemctl -q enable -- "$kb_unit"
+if [ "$(systemctl show -p NeedDaemonReload --value -- "$kb_unit")" = yes ]; then systemctl daemon-reload; fi
 
 if [ -z "$kb_stamp" ]; then
   systemctl -q is-active -- "$kb_unit" || systemctl start -- "$kb_unit" || kb_fail

@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// Time limit of an op that only writes files.
-pub const QUICK_S: u32 = 60;
+pub const QUICK_S: u32 = 180;
 
 /// A node op without late inputs.
 pub fn node(kind: &'static str, what: impl Into<String>, script: impl Into<String>, timeout_s: u32) -> Op {

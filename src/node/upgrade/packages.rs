@@ -9,7 +9,7 @@ use crate::{
 };
 
 const INSTALL_S: u32 = 1200;
-const PROBE_S: u32 = 60;
+const PROBE_S: u32 = 300;
 
 /// Installs only the kubeadm package: it must have the version that it upgrades the node to.
 pub fn kubeadm_package(context: &Context<'_>) -> Op {

@@ -1,7 +1,7 @@
 //! A running cluster for tests that start from one. The program under test creates it once, and later tests restore its
 //! disks.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use sha2::{Digest, Sha256};
 
@@ -52,12 +52,17 @@ impl Lab {
     /// until their kubelets report. VMs are slow, so the limit is generous.
     pub fn wait_for_empty_plan(&self) {
         let inventory = self.inventory().display().to_string();
-        let mut empty = 0;
-        until("the cluster has come up again", Duration::from_secs(600), || {
-            let plan = self.kbootstrap(&["plan", &inventory, "--exit-code"]);
-            empty = if plan.code == Some(0) { empty + 1 } else { 0 };
-            std::thread::sleep(Duration::from_secs(2));
-            empty == 6
+        let mut empty_since = None;
+        until("the cluster has come up again", Duration::from_secs(900), || {
+            let began = Instant::now();
+            let is_empty = self.kbootstrap(&["plan", &inventory, "--exit-code"]).code == Some(0);
+            empty_since = is_empty.then(|| empty_since.unwrap_or(began));
+            if empty_since.is_some_and(|since| began - since > Duration::from_secs(14)) {
+                return true;
+            }
+            // A plan takes much of an emulated CPU, which the pods need to start.
+            std::thread::sleep((began.elapsed() * 2).max(Duration::from_secs(2)));
+            false
         });
     }
 }

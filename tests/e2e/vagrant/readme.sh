@@ -54,14 +54,17 @@ Vagrant.configure("2") do |config|
     libvirt.driver = "qemu"
     libvirt.kernel = File.join(__dir__, "vmlinuz")
     libvirt.initrd = File.join(__dir__, "initrd.img")
-    libvirt.cmd_line = "root=/dev/vda rw console=ttyS0 net.ifnames=0"
+    libvirt.cmd_line = "root=/dev/vda rw console=ttyS0 net.ifnames=0 #{ENV.fetch("KERNEL_OPTIONS")}"
+    libvirt.cpu_mode = "custom"
+    libvirt.cpu_model = "Nehalem"
   end
 end
 V
 tar -cf "$folder/lab.box" -C "$folder/box" metadata.json Vagrantfile box.img vmlinuz initrd.img
 rm -r "$folder/box"
 
-export HOME=$folder VAGRANT_DEFAULT_PROVIDER=libvirt BOX=lab CONTROL_PLANES=1 WORKERS=1
+KERNEL_OPTIONS=$(grep -v '^#' "$checkout/tests/lab/node/vm-kernel-options" | xargs)
+export KERNEL_OPTIONS HOME=$folder VAGRANT_DEFAULT_PROVIDER=libvirt BOX=lab CONTROL_PLANES=1 WORKERS=1
 cd "$folder/project"
 vagrant box add --name lab "$folder/lab.box"
 vagrant up

@@ -25,7 +25,7 @@ publish() {
 packages=(
   linux-image-amd64 zstd apparmor
   systemd systemd-sysv init udev dbus libpam-systemd openssh-server sudo
-  iproute2 nftables iputils-ping netbase kmod procps util-linux ca-certificates curl less e2fsprogs
+  iproute2 nftables iputils-ping netbase kmod procps util-linux ca-certificates curl less e2fsprogs perl chrony
 )
 debootstrap --variant=minbase --include="$(IFS=,; echo "${packages[*]}")" trixie "$root" "$site"
 # If the kernel is missing, fail now and not when a VM boots.
@@ -53,6 +53,12 @@ in_root update-ca-certificates
 in_root systemctl enable systemd-networkd.service
 in_root systemctl disable apt-daily.timer apt-daily-upgrade.timer
 in_root systemctl mask apt-daily.service apt-daily-upgrade.service
+
+# What takes an emulated CPU minutes and tests nothing: the index of man pages, a hundred profiles that allow desktop programs
+# everything, and generators that run at every reload of systemd.
+rm -f "$root/var/lib/man-db/auto-update"
+grep -lZ -d skip 'flags=(unconfined' "$root"/etc/apparmor.d/* | grep -zv '/runc$' | xargs -0r rm
+rm -f "$root"/usr/lib/systemd/system-generators/systemd-{debug,getty,gpt-auto,hibernate-resume,import,rc-local,run,ssh,sysv,tpm2}-generator
 
 # Each VM gets its own (node/identity.sh). systemd-resolved's link stays.
 rm -f "$root/etc/hostname" "$root"/etc/ssh/ssh_host_*

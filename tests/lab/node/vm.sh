@@ -49,8 +49,7 @@ qemu=(
   # QEMU emulates newer instructions more slowly than the code that they replace: `rep movsb` copies one byte at a time.
   -machine q35 -accel "tcg,thread=multi,tb-size=1024" -cpu Nehalem -smp "$cpus" -m 2048
   -kernel "$dir/vmlinuz" -initrd "$dir/initrd.img"
-  # norandmaps: QEMU translates a program again for every address that it runs at. Processes start several times faster.
-  -append "root=/dev/vda rw console=ttyS0 net.ifnames=0 mitigations=off init_on_alloc=0 norandmaps"
+  -append "root=/dev/vda rw console=ttyS0 net.ifnames=0 $(grep -v '^#' "$LAB_DIR/node/vm-kernel-options" | xargs)"
   # unsafe: flushes end in this machine's page cache, which outlives QEMU. What the VM hasn't flushed is lost with it.
   -drive "file=$dir/disk.img,format=raw,if=virtio,cache=unsafe"
   -netdev "tap,id=network,ifname=$ID-$NODE,script=no,downscript=no"

@@ -17,15 +17,28 @@ const START: Duration = Duration::from_secs(600);
 
 const BOOT_ID: &str = "cat /proc/sys/kernel/random/boot_id";
 
-/// The shortest test with a VM.
+/// What only a real kernel shows. It ends before the packages, because a whole `up` takes an emulated CPU too long for CI.
 #[test]
-#[ignore = "long: `tests/run e2e --long` runs it"]
-fn a_vm_joins() {
-    let lab = Lab::up("machine", Shape { vms: vec!["w1"], ..Shape::of(1, 1) });
-    Running::up(&lab, &[]).end(RUN).with(0);
-    lab.assert_converged();
-    start_pod(&lab);
-    wait_for_pod(&lab);
+fn kernel_settings_survive_a_power_failure() {
+    let lab = Lab::up("machine", Shape { vms: vec!["cp1"], variants: vec![("cp1", "swap-fstab")], ..Shape::of(1, 0) });
+    let inventory = lab.inventory().display().to_string();
+    let swaps = || lab.ssh("cp1", "tail -n +2 /proc/swaps").success();
+    assert_ne!(swaps(), "");
+    let mut run = Running::up(&lab, &[]);
+    assert!(run.until(RUN, |event| is(event, "op-finished", "cp1", "packages.repository")), "{:?}", run.seen.last());
+    lab.kill("cp1");
+    drop(run);
+    lab.start("cp1");
+
+    assert_eq!(swaps(), "");
+    assert_eq!(
+        lab.ssh("cp1", "cat /proc/sys/net/bridge/bridge-nf-call-iptables /proc/sys/net/ipv4/ip_forward").success(),
+        "1\n1"
+    );
+    let plan = lab.kbootstrap(&["plan", &inventory]).success();
+    for step in ["os.hosts", "os.modules", "os.sysctls", "os.swap"] {
+        assert!(plan.contains(&format!("= {step} ")), "{step} was lost: {plan}");
+    }
 }
 
 #[test]

@@ -107,7 +107,7 @@ fn down_removes_a_lab_after_an_interrupted_up() {
         .stderr(Stdio::null())
         .spawn()
         .expect("lab up starts");
-    until("the lab has a folder", Duration::from_secs(60), || state_root().join(id).join("node").exists());
+    until("the node boots", Duration::from_secs(60), || state_root().join(id).join("node/cp1/console.log").exists());
     up.kill().expect("it can be killed");
     up.wait().expect("it has ended");
     Outcome::of(lab_command(&["up", "--id", id, "--control-planes", "1", "--workers", "0"])).success();

@@ -10,11 +10,7 @@ for kb_ca in $kb_cas; do
 done
 for kb_ca in $kb_cas; do
   kb_key=$(kb_place "$kb_ca.key")
-  install -m 600 -o root -g root "$kb_rotation/new/$kb_ca.key" "$kb_key.kbootstrap"
-  sync "$kb_key.kbootstrap"
-  mv -fT "$kb_key.kbootstrap" "$kb_key"
+  kb_write "$kb_key" 600 root:root cat "$kb_rotation/new/$kb_ca.key"
 done
-install -m 600 "$kb_rotation/new/ca.crt" "$kb_signing.new"
-sync "$kb_signing.new"
-mv -fT "$kb_signing.new" "$kb_signing"
+kb_write "$kb_signing" 600 root:root cat "$kb_rotation/new/ca.crt"
 umask 022

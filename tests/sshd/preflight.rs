@@ -53,7 +53,7 @@ fn all_problems_are_shown_at_once() {
             .file("/etc/cni/net.d/10-calico.conflist", "{}")
             .file("/var/lib/dpkg/status", HELD)
             .program("ip", &ip("10.77.0.2", 1500, "default"))
-            .program("date", "exec /usr/bin/date -d '1 day' \"$@\""),
+            .program("date", "exec /usr/bin/date -d '100 seconds' \"$@\""),
     );
     cluster.add(
         bad(Machine::worker("w2"), "b")
@@ -65,7 +65,7 @@ fn all_problems_are_shown_at_once() {
     let ran = cluster.run(&["preflight", INVENTORY]).to_string();
     let (before, offset) = ran.split_once("other nodes by +").unwrap_or_else(|| panic!("{ran}"));
     let after = offset.trim_start_matches(|letter| letter != ' ');
-    insta::assert_snapshot!("bad_machines", format!("{before}other nodes by +86400.0{after}"));
+    insta::assert_snapshot!("bad_machines", format!("{before}other nodes by +100.0{after}"));
     assert!(cluster.written().iter().all(|path| !path.contains("runs")), "nothing was run");
 }
 

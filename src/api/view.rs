@@ -28,6 +28,8 @@ pub const SYSTEM: &str = "kube-system";
 /// `cluster.toml`.
 pub const IDENTITY_MAP: &str = "kbootstrap";
 pub const IDENTITY_KEY: &str = "cluster.toml";
+/// ConfigMap in [`SYSTEM`] that exists from the start of a health check until its test pods have succeeded.
+pub(crate) const UNTESTED_MAP: &str = "kbootstrap-untested";
 /// The field manager's name for server-side apply.
 pub const FIELD_MANAGER: &str = "kbootstrap";
 /// Selects the pods of kubeadm's static manifests.
@@ -55,7 +57,7 @@ async fn read(client: &Client, asked: &[ObjectRef]) -> Result<Live, KubeError> {
     let version = async { client.apiserver_version().await.map_err(|error| KubeError::new("read the version", error)) };
     let (
         (version, nodes, static_pods, coredns_pods),
-        (kubeadm, kubelet, kube_proxy, identity, cluster_info),
+        (kubeadm, kubelet, kube_proxy, identity, cluster_info, untested),
         (coredns, daemon_sets, tokens, objects),
     ) = tokio::try_join!(
         async { tokio::try_join!(version, nodes(client), static_pods(client), coredns_pods(client)) },
@@ -66,6 +68,7 @@ async fn read(client: &Client, asked: &[ObjectRef]) -> Result<Live, KubeError> {
                 config_map(client, "kube-proxy"),
                 identity(client),
                 cluster_info(client),
+                config_map(client, UNTESTED_MAP),
             )
         },
         async {
@@ -95,6 +98,7 @@ async fn read(client: &Client, asked: &[ObjectRef]) -> Result<Live, KubeError> {
         coredns_pods,
         daemon_sets,
         tokens,
+        untested: untested.is_some(),
     })
 }
 

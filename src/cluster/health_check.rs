@@ -18,17 +18,16 @@ const COMPONENTS: [&str; 4] = ["kube-apiserver", "kube-controller-manager", "kub
 /// Time limit for everything to come up. Images are already pulled: a first leader election and CoreDNS remain.
 const LIMIT_S: u32 = 300;
 
-/// After a change, test pods check DNS and connections. If nothing changes, the state that the API reports is enough.
+/// After a change, test pods check DNS and connections, in every run until they succeed. Otherwise, the state that the API
+/// reports is enough.
 pub fn judge(spec: &ClusterSpec, live: Option<&Live>, changes: bool) -> Verdict {
-    let unmet = live.map(|live| unmet(spec, live)).unwrap_or_default();
-    if !changes && unmet.is_empty() && live.is_some() {
-        return Verdict::Satisfied;
-    }
-    let mut diff: Vec<String> = unmet.iter().map(|unmet| format!("~ {unmet}")).collect();
-    if changes || live.is_none() {
+    let mut diff: Vec<String> =
+        live.iter().flat_map(|live| unmet(spec, live)).map(|unmet| format!("~ {unmet}")).collect();
+    let probe = changes || live.is_none_or(|live| live.untested);
+    if probe {
         diff.push("+ test pods check DNS and connections between nodes".to_owned());
     }
-    op::change(diff, vec![check_op(spec, changes || live.is_none())])
+    if diff.is_empty() { Verdict::Satisfied } else { op::change(diff, vec![check_op(spec, probe)]) }
 }
 
 fn check_op(spec: &ClusterSpec, probe: bool) -> Op {
@@ -73,6 +72,9 @@ fn unmet(spec: &ClusterSpec, live: &Live) -> Vec<String> {
     }
     for (name, rollout) in live.daemon_sets.iter().filter(|(_, rollout)| !rollout.is_done()) {
         unmet.push(format!("DaemonSet {name} is available on {} of {} nodes", rollout.available, rollout.desired));
+    }
+    if live.untested {
+        unmet.push("the last health check failed or was interrupted".to_owned());
     }
     unmet
 }

@@ -145,3 +145,12 @@ fn health_check_names_failed_conditions() {
     );
     assert!(matches!(&broken.ops[0].work, Work::Cluster(ClusterOp::HealthCheck { probe: None, .. })));
 }
+
+#[test]
+fn test_pods_run_again_until_they_succeed() {
+    let mut world = healthy();
+    world.live_mut().untested = true;
+    let again = change(verdict(&world, Action::HealthCheck, false));
+    assert_eq!(again.diff[0], "~ the last health check failed or was interrupted");
+    assert!(matches!(&again.ops[0].work, Work::Cluster(ClusterOp::HealthCheck { probe: Some(_), .. })));
+}

@@ -74,6 +74,9 @@ pub struct Live {
     pub daemon_sets: BTreeMap<String, Rollout>,
     /// Ids of kbootstrap's bootstrap tokens that still exist.
     pub tokens: Vec<String>,
+    /// Whether a health check began after a change, and its test pods haven't succeeded since.
+    #[serde(skip)]
+    pub untested: bool,
 }
 
 /// Identifies an object in the API; shown as `DaemonSet/kube-flannel/kube-flannel-ds`.

@@ -8,7 +8,11 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::lab::{Lab, Shape, running::Running};
+use crate::lab::{
+    Lab, Shape,
+    running::{Running, is},
+    until,
+};
 
 const RUN: Duration = Duration::from_secs(420);
 
@@ -108,6 +112,16 @@ fn interrupted_kubeadm_and_dpkg_are_repaired() {
     let killers = vec![kill_when(&lab, "cp3", &exists("/etc/kubernetes/pki/apiserver.crt"), KUBEADM)];
     up_fails_at(&lab, killers, &[("cp3", "kubernetes.join")]);
 
-    Running::up(&lab, &[]).end(RUN).with(0);
+    // Everything is installed, but no pod has shown that it works.
+    let mut run = Running::up(&lab, &[]);
+    assert!(
+        run.until(RUN, |event| is(event, "op-started", "cluster", "cluster.health-check")),
+        "{:?}",
+        run.seen.last()
+    );
+    until("the health check begins", RUN, || lab.kubectl("cp1", "-n kube-system get cm kbootstrap-untested").ok());
+    run.kill();
+    let again = lab.kbootstrap(&["up", &lab.inventory().display().to_string(), "--yes", "--wait"]);
+    assert!(again.ok() && again.to_string().contains("probe: 4 nodes reach DNS"), "{again}");
     lab.assert_converged();
 }

@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use ::kube::{Api, Client, api::DeleteParams};
+use k8s_openapi::api::core::v1::ConfigMap;
+use serde_json::json;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{
@@ -11,8 +14,9 @@ use super::{
     session::Session,
     waiting::Waiting,
 };
+use crate::api::view::{self, UNTESTED_MAP};
 use crate::api::watch::Watch;
-use crate::api::{KubeError, view};
+use crate::api::{KubeError, SYSTEM};
 use crate::model::facts::Etcd;
 
 /// Waits until every condition holds, and returns each with what was found.
@@ -24,6 +28,9 @@ pub(super) async fn run(
     mut waiting: Waiting<'_>,
 ) -> Result<Vec<String>, ActionError> {
     const WHAT: &str = "confirm that the cluster is healthy";
+    if image.is_some() {
+        session.call(mark_untested).await.map_err(ActionError::of(WHAT))?;
+    }
     // The kubelet first checks a static pod up to 20 s after its start. The test pods can run in the meantime.
     let can_probe = |condition: &Condition| condition.holds || condition.name == STATIC_PODS;
     let holds = |condition: &Condition| condition.holds;
@@ -32,6 +39,9 @@ pub(super) async fn run(
     if all.iter().all(can_probe) {
         if let Some(image) = image {
             probed = Some(probe::probe(session, expected.nodes, image).await);
+        }
+        if probed.as_ref().is_some_and(holds) {
+            session.call(mark_tested).await.map_err(ActionError::of(WHAT))?;
         }
         all = by_api(session, expected, holds, until, &mut waiting).await.map_err(ActionError::of(WHAT))?;
     }
@@ -49,9 +59,24 @@ pub(super) async fn run(
     let cause = format!("{} of {} conditions don't hold: {}", names.len(), all.len(), names.join(", "));
     // A condition names what is missing. The pods say why.
     missing.extend(session.call(|client| async move { view::troubles(&client).await }).await.unwrap_or_default());
-    Err(ActionError::new(WHAT, cause)
-        .details(missing)
-        .hint("run `kbootstrap status --test` to see whether it recovers"))
+    Err(ActionError::new(WHAT, cause).details(missing).hint(format!(
+        "correct the cause, and run `kbootstrap up` to check again. To continue without test pods: kubectl -n {SYSTEM} \
+             delete configmap {UNTESTED_MAP}"
+    )))
+}
+
+/// Tells the next run to start test pods. It would find nothing to change, and report success.
+async fn mark_untested(client: Client) -> Result<(), KubeError> {
+    let metadata = json!({"name": UNTESTED_MAP, "namespace": SYSTEM});
+    probe::apply(&client, json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})).await.map(drop)
+}
+
+async fn mark_tested(client: Client) -> Result<(), KubeError> {
+    let api: Api<ConfigMap> = Api::namespaced(client, SYSTEM);
+    KubeError::deleted(
+        format!("delete ConfigMap {UNTESTED_MAP}"),
+        api.delete(UNTESTED_MAP, &DeleteParams::default()).await,
+    )
 }
 
 /// The conditions from the API: returns as soon as all are good enough, or at the time limit.

@@ -129,7 +129,7 @@ async fn remove(client: Client) -> Result<(), KubeError> {
     Ok(())
 }
 
-async fn apply(client: &Client, object: Value) -> Result<DynamicObject, KubeError> {
+pub(super) async fn apply(client: &Client, object: Value) -> Result<DynamicObject, KubeError> {
     let name = ObjectRef::of(&object).expect("an object with a name");
     let params = PatchParams::apply(FIELD_MANAGER).force();
     let done = view::dynamic(client, &name).patch(&name.name, &params, &Patch::Apply(object)).await;

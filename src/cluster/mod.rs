@@ -46,6 +46,7 @@ pub fn judge_cluster(step: &Step, spec: &ClusterSpec, cluster: &Cluster, changes
         | Action::Encryption
         | Action::KubeadmInit
         | Action::KubeadmJoin
+        | Action::KubeadmPromote
         | Action::StaticPods
         | Action::KubeletConfig
         | Action::NodeLabels

@@ -212,6 +212,11 @@ impl Kubernetes {
         self.configs.iter().any(|name| name == "kubelet.conf")
     }
 
+    /// Whether the machine has the key of the cluster's CA, which only control planes get.
+    pub fn has_ca_key(&self) -> bool {
+        self.shared_pki.iter().any(|name| name == "ca.key")
+    }
+
     /// Whether kubeadm has written this manifest, such as `etcd.yaml`.
     pub fn has_manifest(&self, name: &str) -> bool {
         self.manifests.iter().any(|manifest| manifest == name)

@@ -331,8 +331,10 @@ pub enum Action {
     EtcdMember,
     /// On the first control plane: the whole init, or the phases that are missing after an interrupted init.
     KubeadmInit,
-    /// Joins as control plane or worker, depending on the node's role.
+    /// Makes a machine a node, whatever its role is.
     KubeadmJoin,
+    /// Makes a node a control plane.
+    KubeadmPromote,
     /// Flags of the control plane components that kubeadm runs.
     StaticPods,
     /// The kubelet configuration of a node that has joined.

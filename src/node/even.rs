@@ -1,28 +1,24 @@
 //! Even numbers of control planes: a removal may lead to one, a join may not.
 
-use crate::model::plan::Verdict;
-use crate::step::{Context, op};
+use crate::model::{cluster::ClusterSpec, plan::Refusal};
 
-/// Refuses a join that makes the number of control planes even: the extra etcd member doesn't let the cluster survive
+/// Refuses the join of a control plane if it makes their number even: the extra etcd member doesn't let the cluster survive
 /// more failures, but is one more that can fail.
-pub fn refuse(context: &Context<'_>, joins: Verdict) -> Verdict {
-    let count = context.spec.control_planes().count();
+pub fn refusal(spec: &ClusterSpec) -> Option<Refusal> {
+    let count = spec.control_planes().count();
     // With etcd as a service, a witness makes the number odd.
-    let odd = !context.spec.voters().is_multiple_of(2);
-    if odd || !context.node.is_control_plane() || !joins.is_change() {
-        return joins;
-    }
-    op::refused(
-        format!("{count} control planes survive no more failures than {}: etcd needs a majority", count - 1),
-        format!("use {} or {} control planes. `kbootstrap node add` can add two at once", count - 1, count + 1),
-    )
+    spec.voters().is_multiple_of(2).then(|| {
+        Refusal::new(
+            format!("{count} control planes survive no more failures than {}: etcd needs a majority", count - 1),
+            format!("use {} or {} control planes. `kbootstrap node add` can add two at once", count - 1, count + 1),
+        )
+    })
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use crate::{
-        model::step::Action,
+        model::{plan::Verdict, step::Action},
         step::testing::{World, reason},
     };
 

@@ -1,10 +1,9 @@
-//! `kubeadm join`: workers in parallel, control planes one at a time. An unfinished join is repeated only if it's
-//! certain that nothing gets lost.
+//! `kubeadm join`: all machines become nodes in parallel, and [`promote`](super::promote) then makes some of them control
+//! planes. An unfinished join is repeated only if it's certain that nothing gets lost.
 
 use super::{
-    encryption, etcd_client,
     etcd_membership::{self, Member, member},
-    etcd_takeover, kubeadm, kubelet_certificate, pki, policies, rotate,
+    etcd_takeover, even, kubeadm, kubelet, kubelet_certificate, pki, rotate,
 };
 use crate::{
     model::{
@@ -17,18 +16,20 @@ use crate::{
         plan::{Change, Refusal, Verdict},
         step::{Content, LateFile},
     },
-    pki::is_bundle,
+    pki::{SharedPath, is_bundle},
     render::kubeadm::{DISCOVERY_PATH, NodeFacts, ca_path, join, node_conf},
     shell,
     step::{Context, op, write},
 };
 
 /// kubeadm waits five minutes for the cluster, four for the kubelet, two for etcd and ten for the API server.
-const JOIN_S: u32 = 1800;
+pub(super) const JOIN_S: u32 = 1800;
 
 /// How far this machine has joined.
-enum State {
+pub(super) enum State {
     Joined,
+    /// It's a node, and has yet to become a control plane.
+    Registered,
     /// It has nothing of a cluster.
     Bare,
     /// A join started but didn't finish, with what shows it.
@@ -36,7 +37,7 @@ enum State {
     Refused(Refusal),
 }
 
-pub fn judge(context: &Context<'_>) -> Verdict {
+pub(super) fn state(context: &Context<'_>) -> State {
     let state = match context.cluster {
         Cluster::Absent | Cluster::HalfFormed { .. } if context.leads() => State::Joined,
         Cluster::Absent | Cluster::HalfFormed { .. } => before_the_cluster(context),
@@ -46,19 +47,22 @@ pub fn judge(context: &Context<'_>) -> Verdict {
             "check the control planes first: no node can join until the API answers",
         ),
     };
-    let joins = format!("+ node {} joins as {}", context.node.name, context.node.role);
     match state {
-        State::Joined => Verdict::Satisfied,
+        State::Joined | State::Refused(_) => state,
+        _ if !context.node.is_control_plane() => state,
+        _ if context.ca_crt.is_some_and(is_bundle) => refusal(
+            "the cluster's CAs are being rotated, and kube-controller-manager as kubeadm configures it can't use two",
+            "finish the rotation first: `kbootstrap certs rotate-ca`. Workers can join in the meantime",
+        ),
+        _ => even::refusal(context.spec).map_or(state, State::Refused),
+    }
+}
+
+pub fn judge(context: &Context<'_>) -> Verdict {
+    let joins = format!("+ node {} joins as {}", context.node.name, context.node.role);
+    match state(context) {
+        State::Joined | State::Registered => Verdict::Satisfied,
         State::Refused(refusal) => Verdict::Refused(refusal),
-        State::Bare | State::HalfDone(_)
-            if context.node.is_control_plane() && context.ca_crt.is_some_and(is_bundle) =>
-        {
-            op::refused(
-                "the cluster's CAs are being rotated, and kube-controller-manager as kubeadm configures it can't use \
-                 two",
-                "finish the rotation first: `kbootstrap certs rotate-ca`. Workers can join in the meantime",
-            )
-        }
         State::Bare => op::change(vec![joins], ops(context)),
         State::HalfDone(why) => {
             let diff = vec![
@@ -144,6 +148,7 @@ fn in_the_cluster(live: &Live, context: &Context<'_>) -> State {
             "a kubeadm join didn't finish, and no control plane's etcd reports its members",
             "check etcd on the control planes: `crictl ps -a --name etcd`",
         ),
+        (true, true) if member == Member::None && awaits_promotion(context) => State::Registered,
         (true, true) => State::HalfDone(match member {
             Member::Learns => "its etcd member doesn't vote".to_owned(),
             _ if wants_member && missing.is_empty() => "it has no etcd member".to_owned(),
@@ -154,6 +159,13 @@ fn in_the_cluster(live: &Live, context: &Context<'_>) -> State {
         }
         (false, _) => State::HalfDone("the machine has kubeadm's files, but the cluster has no such node".to_owned()),
     }
+}
+
+/// Whether a node has its kubelet's configuration and the shared CAs, and nothing else of a control plane.
+fn awaits_promotion(context: &Context<'_>) -> bool {
+    let there = &context.seen.facts.kubernetes;
+    let has_more = there.configs != ["kubelet.conf"] || !there.manifests.is_empty() || there.etcd_data;
+    context.seen.has_file(kubelet::CONFIG) && there.shared_pki.len() == SharedPath::ALL.len() && !has_more
 }
 
 fn missing_manifests(context: &Context<'_>) -> Vec<&'static str> {
@@ -170,19 +182,13 @@ fn missing_manifests(context: &Context<'_>) -> Vec<&'static str> {
     wanted
 }
 
+/// A control plane gets the CAs first. Without them, the next run would take it for a worker.
 fn ops(context: &Context<'_>) -> Vec<Op> {
-    if !context.node.is_control_plane() {
-        return vec![join_op(context, "kubeadm join as worker")];
-    }
-    let mut ops = vec![pki::write_op(context.spec.etcd)];
-    if context.spec.encryption.is_some() {
-        ops.push(encryption::bring());
-    }
-    ops.extend([join_op(context, "kubeadm join as control plane"), etcd_membership::settle_op(context)]);
-    ops
+    let cas = context.node.is_control_plane().then(|| pki::write_op(context.spec.etcd));
+    cas.into_iter().chain([join_op(context)]).collect()
 }
 
-fn join_op(context: &Context<'_>, what: &str) -> Op {
+fn join_op(context: &Context<'_>) -> Op {
     let facts = NodeFacts { resolved_stub: context.seen.facts.os.resolved_stub };
     let mut inputs = vec![Late::Kubelet, Late::KubeletClient];
     let ca = match context.spec.endpoint.kind {
@@ -201,19 +207,14 @@ fn join_op(context: &Context<'_>, what: &str) -> Op {
         }
     };
     let conf = |ca: &str| node_conf(context.spec, ca, rotate::KUBELET);
-    let (layout, preparation) = match context.node.is_control_plane() {
-        true => (context.spec.etcd.to_string(), preparation(context)),
-        false => (String::new(), String::new()),
-    };
     let script = [
         kubeadm::PROLOGUE,
-        &preparation,
         &shell::function("kb_write_certificates", &[kubelet_certificate::bring(), ca].join("\n")),
         &shell::function("kb_write_credentials", &kubelet_credentials()),
         &shell::file(
             include_str!("join/join.sh"),
             &[
-                ("kb_layout", &layout),
+                ("kb_role", &context.node.role),
                 ("kb_config", &join(context.spec, context.node, facts)),
                 ("kb_discovery", &DISCOVERY_PATH),
                 ("kb_discovery_conf", &conf(ca_path(context.spec))),
@@ -225,16 +226,7 @@ fn join_op(context: &Context<'_>, what: &str) -> Op {
         ),
     ]
     .concat();
-    op::node_with("kubeadm.join", what, script, JOIN_S, inputs)
-}
-
-/// The policies and shell functions that only a control plane's join needs.
-fn preparation(context: &Context<'_>) -> String {
-    let etcd = match context.spec.etcd {
-        EtcdLayout::Stacked => etcd_membership::functions(context),
-        EtcdLayout::Service => shell::function("kb_prepare_service", &etcd_client::before_kubeadm(context)),
-    };
-    format!("{etcd}\n{}", policies::write(context.spec))
+    op::node_with("kubeadm.join", "kubeadm join", script, JOIN_S, inputs)
 }
 
 /// Installs the credentials that the kubelet would otherwise request from the cluster. It renews them like its own.
@@ -278,9 +270,8 @@ mod tests {
         assert_eq!(kinds(&worker), ["kubeadm.join"]);
         assert_eq!(worker.late(), [Late::Kubelet, Late::KubeletClient], "a token would be valid for any node's name");
         let control_plane = change(verdict(&world, "cp2"));
-        assert_eq!(kinds(&control_plane), ["pki.write", "kubeadm.join", "etcd.settle"]);
+        assert_eq!(kinds(&control_plane), ["pki.write", "kubeadm.join"]);
         assert_eq!(control_plane.late(), [Late::SharedPki, Late::Kubelet, Late::KubeletClient]);
-        assert!(script(&control_plane, 1).contains("kb_url=https://10.0.0.11:2379"));
     }
 
     #[test]
@@ -373,7 +364,7 @@ mod tests {
         no_kubelet_conf.seen.facts.kubernetes.configs.clear();
         for world in [learner, unstarted, no_member, no_node, no_kubelet_conf] {
             let change = change(verdict(&world, "cp3"));
-            assert_eq!(kinds(&change), ["node.set-aside", "pki.write", "kubeadm.join", "etcd.settle"]);
+            assert_eq!(kinds(&change), ["node.set-aside", "pki.write", "kubeadm.join"]);
             assert!(change.disrupts.is_some());
             assert!(script(&change, 0).contains("this machine is a voting member of etcd"));
         }

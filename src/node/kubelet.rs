@@ -18,7 +18,7 @@ use crate::{
     step::{Context, diff, op, write},
 };
 
-const CONFIG: &str = "/var/lib/kubelet/config.yaml";
+pub const CONFIG: &str = "/var/lib/kubelet/config.yaml";
 const FLAGS: &str = "/var/lib/kubelet/kubeadm-flags.env";
 /// Exists from the first change of a file until kubelet has restarted with it, so that `up` restarts it after an
 /// interruption.

@@ -59,7 +59,8 @@ pub fn judge(context: &Context<'_>) -> Verdict {
     }
     // Without workers, control planes run all pods, and no other node could serve a load balancer's IPs.
     let serves = context.node.is_control_plane() && !taints.iter().any(|taint| taint.key == taints::CONTROL_PLANE);
-    let is_unbalanced = context.live_node().is_none_or(|live| live.labels.contains_key(UNBALANCED));
+    let is_unbalanced =
+        context.live_node().is_none_or(|live| !live.is_control_plane() || live.labels.contains_key(UNBALANCED));
     let is_known = gone.iter().chain(labels.iter().map(|(key, _)| key)).any(|key| key == UNBALANCED);
     if serves && is_unbalanced && !is_known {
         diff.push(format!("- {UNBALANCED}"));

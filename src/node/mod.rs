@@ -22,6 +22,7 @@ pub mod leave;
 mod mirrors;
 mod pki;
 mod policies;
+mod promote;
 pub mod renew;
 pub mod restore;
 pub mod rotate;
@@ -113,7 +114,8 @@ fn judge_action(action: Action, context: &Context<'_>) -> Verdict {
         Action::EtcdMember => etcd_member::judge(context),
         Action::Encryption => encryption::judge(context),
         Action::KubeadmInit => init::judge(context),
-        Action::KubeadmJoin => even::refuse(context, join::judge(context)),
+        Action::KubeadmJoin => join::judge(context),
+        Action::KubeadmPromote => promote::judge(context),
         Action::StaticPods => static_pods::judge(context),
         Action::KubeletConfig => kubelet::judge(context),
         Action::NodeLabels => labels::judge(context),

@@ -288,6 +288,12 @@ fn of_node(input: &Input<'_>, node: &NodeSpec, terms: &Terms<'_>) -> Vec<Conflic
         );
         return vec![conflict("node.role", reason, hint)];
     }
+    // As a worker, it would run everybody's pods next to that key.
+    if node.role == Role::Worker && seen.is_some_and(|facts| facts.kubernetes.has_ca_key()) {
+        let reason = format!("{name} has begun to join as a control plane, and has the key of the cluster's CA");
+        let hint = format!("remove it, and then add it again: kbootstrap node remove {file} {name}");
+        return vec![conflict("node.role", reason, hint)];
+    }
     let wanted = input.spec.runtime_of(node);
     if let Some(running) = object.runtime.filter(|running| *running != wanted) {
         let reason = format!("{name} runs with {running}, the inventory has {wanted}");
@@ -324,11 +330,8 @@ fn role(object: &LiveNode, there: Option<&Kubernetes>) -> Option<Role> {
         return Some(Role::ControlPlane);
     }
     // A control plane that is joining has the CA's key and its manifests before its Node object says what it is.
-    let joins = |there: &Kubernetes| {
-        !there.has_joined()
-            || there.has_manifest("kube-apiserver.yaml")
-            || there.shared_pki.iter().any(|name| name == "ca.key")
-    };
+    let joins =
+        |there: &Kubernetes| !there.has_joined() || there.has_manifest("kube-apiserver.yaml") || there.has_ca_key();
     // One that doesn't answer has joined if the cluster calls it ready.
     there.map_or(object.ready, |there| !joins(there)).then_some(Role::Worker)
 }

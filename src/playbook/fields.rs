@@ -68,13 +68,14 @@ const ASSERTS: [(&str, Assert); 16] = [
     ("apt", Assert::Apt),
 ];
 
-const ACTIONS: [(&str, Action); 17] = [
+const ACTIONS: [(&str, Action); 18] = [
     ("image-mirrors", Action::ImageMirrors),
     ("pki", Action::Pki),
     ("etcd-member", Action::EtcdMember),
     ("encryption", Action::Encryption),
     ("kubeadm-init", Action::KubeadmInit),
     ("kubeadm-join", Action::KubeadmJoin),
+    ("kubeadm-promote", Action::KubeadmPromote),
     ("static-pods", Action::StaticPods),
     ("kubelet-config", Action::KubeletConfig),
     ("node-labels", Action::NodeLabels),

@@ -88,24 +88,32 @@ fn with_ecdsa(mut config: Value, spec: &ClusterSpec) -> Value {
     config
 }
 
-/// The configuration for `kubeadm join`, for control planes and workers.
+/// The configuration for the `kubeadm join` that makes a machine a node.
 ///
 /// It uses the discovery file at [`DISCOVERY_PATH`], which has the node's own credentials. With a bootstrap token, the node could
 /// get those of any other node, too.
 pub fn join(spec: &ClusterSpec, node: &NodeSpec, facts: NodeFacts) -> String {
+    yaml::documents(&[join_with(DISCOVERY_PATH, spec, node, facts)])
+}
+
+/// The configuration for the `kubeadm join` that makes a node a control plane.
+pub fn promotion(spec: &ClusterSpec, node: &NodeSpec, facts: NodeFacts) -> String {
+    let mut join = join_with("/etc/kubernetes/kubelet.conf", spec, node, facts);
+    join["controlPlane"] = json!({"localAPIEndpoint": local_api(node)});
+    set_timeouts(&mut join, spec.kubernetes().kubeadm_api());
+    yaml::documents(&[join])
+}
+
+fn join_with(kubeconfig: &str, spec: &ClusterSpec, node: &NodeSpec, facts: NodeFacts) -> Value {
     let api = spec.kubernetes().kubeadm_api();
     let mut join = json!({
         "apiVersion": api.as_str(),
         "kind": "JoinConfiguration",
-        "discovery": {"file": {"kubeConfigPath": DISCOVERY_PATH}},
+        "discovery": {"file": {"kubeConfigPath": kubeconfig}},
         "nodeRegistration": registration(spec, node, facts),
     });
-    if node.is_control_plane() {
-        join["controlPlane"] = json!({"localAPIEndpoint": local_api(node)});
-        set_timeouts(&mut join, api);
-    }
     extra_args::convert(&mut join, api);
-    yaml::documents(&[join])
+    join
 }
 
 /// Older versions have the time limit in their `ClusterConfiguration`.

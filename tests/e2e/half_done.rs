@@ -103,14 +103,15 @@ fn interrupted_kubeadm_and_dpkg_are_repaired() {
         kill_when(&lab, "cp2", &exists("/etc/kubernetes/manifests/etcd.yaml"), KUBEADM),
         kill_when(&lab, "w1", &exists("/etc/kubernetes/bootstrap-kubelet.conf"), KUBEADM),
     ];
-    up_fails_at(&lab, killers, &[("cp2", "kubernetes.join"), ("w1", "kubernetes.join")]);
+    up_fails_at(&lab, killers, &[("cp2", "kubernetes.control-plane"), ("w1", "kubernetes.join")]);
     eprintln!("  {}", planned(&lab, "cp2", "kubernetes.join"));
+    assert!(planned(&lab, "cp3", "kubernetes.join").contains("satisfied"), "cp3 has only waited for its turn");
 
     // The same node again, before it joins etcd. Then a node that has only certificates.
     let killers = vec![kill_when(&lab, "cp2", &is_replaced("/var/lib/kubelet/kubeadm-flags.env"), KUBEADM)];
     up_fails_at(&lab, killers, &[("cp2", "kubernetes.join")]);
     let killers = vec![kill_when(&lab, "cp3", &exists("/etc/kubernetes/pki/apiserver.crt"), KUBEADM)];
-    up_fails_at(&lab, killers, &[("cp3", "kubernetes.join")]);
+    up_fails_at(&lab, killers, &[("cp3", "kubernetes.control-plane")]);
 
     // Everything is installed, but no pod has shown that it works.
     let mut run = Running::up(&lab, &[]);

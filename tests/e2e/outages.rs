@@ -34,7 +34,8 @@ enum Fault {
 }
 
 /// When it happens: during apt, init and join.
-const MOMENTS: [(&str, &str); 3] = [("w1", "packages.install"), ("cp1", "kubernetes.init"), ("cp3", "kubernetes.join")];
+const MOMENTS: [(&str, &str); 3] =
+    [("w1", "packages.install"), ("cp1", "kubernetes.init"), ("cp3", "kubernetes.control-plane")];
 
 /// One run with these faults at these moments. Lost connections don't fail anything. A node that loses its power fails
 /// alone, except during init, because there is no cluster to join without it. The same command converges afterwards.

@@ -1,22 +1,13 @@
-# Joins the node with kubeadm. $kb_layout is the layout of etcd on a control plane, and empty on a worker.
+# Makes the machine a node, whatever its role is.
 #
 # Generated functions: kb_write_certificates writes the CA certificate and the one that the kubelet serves with, and
-# kb_write_credentials the one with which it connects to API servers. kubeadm uses that, too. kb_prepare_service creates
-# the API server's certificate for an etcd that runs as a service, and waits until etcd is healthy.
+# kb_write_credentials the one with which it connects to API servers. kubeadm uses that, too.
 if [ -e /etc/kubernetes/kubelet.conf ]; then
   echo 'this machine already has a kubelet.conf; nothing was changed' >&2
   exit 1
 fi
 
 kb_write_certificates
-case $kb_layout in
-  stacked)
-    kb_healthcheck
-    kb_drop_learner
-    kb_settle || exit 1
-    ;;
-  service) kb_prepare_service ;;
-esac
 
 # shellcheck disable=SC2174 # /run always exists.
 mkdir -p -m 700 /run/kbootstrap
@@ -48,17 +39,16 @@ fi
 
 kb_write "$KB_IN/kubeadm.yaml" 600 root:root printf %s "$kb_config"
 kb_write /etc/kubernetes/kubelet.conf 600 root:root printf %s "$kb_conf"
-kb_kubeadm join --config "$KB_IN/kubeadm.yaml" \
-  --ignore-preflight-errors=FileAvailable--etc-kubernetes-kubelet.conf
+kb_ignored=FileAvailable--etc-kubernetes-kubelet.conf
+if [ "$kb_role" = control-plane ]; then kb_ignored=$kb_ignored,FileAvailable--etc-kubernetes-pki-ca.crt; fi
+kb_kubeadm join --config "$KB_IN/kubeadm.yaml" --ignore-preflight-errors="$kb_ignored"
 
-# On a worker, kubeadm doesn't wait until the kubelet has registered the node, which the next steps change.
+# kubeadm doesn't wait until the kubelet has registered the node, which the next steps change.
 kb_registered() {
   kubectl --kubeconfig /etc/kubernetes/kubelet.conf --request-timeout 5s get node "$kb_node" > "$KB_IN/node.log" 2>&1
 }
-if [ -z "$kb_layout" ]; then
-  kb_until 240 0.5 kb_registered || {
-    echo "the kubelet hasn't registered the node (journalctl -u kubelet):" >&2
-    tail -n 3 "$KB_IN/node.log" >&2
-    exit 1
-  }
-fi
+kb_until 240 0.5 kb_registered || {
+  echo "the kubelet hasn't registered the node (journalctl -u kubelet):" >&2
+  tail -n 3 "$KB_IN/node.log" >&2
+  exit 1
+}

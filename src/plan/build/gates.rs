@@ -90,7 +90,7 @@ impl Order<'_> {
     fn pull_first(&self, plan: &mut Plan) {
         let pulls =
             |item: &Item| item.verdict.is_change() && matches!(self.kinds.get(&item.step), Some(StepKind::Images(_)));
-        let joins = self.any(plan, &[Action::KubeadmInit, Action::KubeadmJoin]);
+        let joins = self.any(plan, &[Action::KubeadmInit, Action::KubeadmJoin, Action::KubeadmPromote]);
         if joins || !self.any(plan, &[Action::Network]) || !plan.items().any(|(_, item)| pulls(item)) {
             return;
         }
@@ -105,14 +105,15 @@ impl Order<'_> {
 
     /// Nodes that join get their flags and kubelet's configuration from the cluster, so these are changed before.
     fn configure_first(&self, plan: &mut Plan) {
-        if !self.any(plan, &[Action::KubeadmJoin]) || !self.any(plan, &[Action::ClusterConfig]) {
+        let joins = [Action::KubeadmJoin, Action::KubeadmPromote];
+        if !self.any(plan, &joins) || !self.any(plan, &[Action::ClusterConfig]) {
             return;
         }
         let configured = Gate::Keys(KeysGate::Configured);
         for item in items(plan) {
             if self.changes(item, &[Action::ClusterConfig]) {
                 item.opens = Some(configured.clone());
-            } else if self.changes(item, &[Action::KubeadmJoin]) {
+            } else if self.changes(item, &joins) {
                 item.waits.push(configured.clone());
             }
         }
@@ -126,7 +127,7 @@ impl Order<'_> {
         }
     }
 
-    /// Only one control plane at a time joins or is disrupted. The witness joins or leaves after them. Workers'
+    /// Only one control plane at a time is promoted or disrupted. The witness joins or leaves after them. Workers'
     /// kubelets change last: if kubelet doesn't start with a setting, the run ends on the first control plane.
     ///
     /// New settings reach the cluster's configuration only after the running control planes work with them. Otherwise,
@@ -134,12 +135,12 @@ impl Order<'_> {
     fn take_turns(&self, plan: &mut Plan, spec: &ClusterSpec) {
         let is_member = |item: &Item| !self.forms_etcd && self.is(item, &[Action::EtcdMember]);
         let disrupts = |item: &Item| matches!(&item.verdict, Verdict::Change(change) if change.disrupts.is_some());
-        let needs_turn = |item: &Item| disrupts(item) || is_member(item) || self.is(item, &[Action::KubeadmJoin]);
+        let needs_turn = |item: &Item| disrupts(item) || is_member(item) || self.is(item, &[Action::KubeadmPromote]);
         let mut turns = Turns::default();
         // Without a cluster the leader has nothing to disrupt, and joins wait for its init through another gate.
         let control_planes = spec.control_planes().filter(|node| !self.forming || node.name != *self.leader);
         let (joining, running): (Vec<_>, Vec<_>) = control_planes.partition(|node| {
-            items_of(&mut plan.chains, &node.name).iter().any(|item| self.changes(item, &[Action::KubeadmJoin]))
+            items_of(&mut plan.chains, &node.name).iter().any(|item| self.changes(item, &[Action::KubeadmPromote]))
         });
         for node in running {
             turns.add(items_of(&mut plan.chains, &node.name), needs_turn, Gate::Turn(node.name.clone()));

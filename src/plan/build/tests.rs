@@ -78,6 +78,8 @@ fn all_nodes_pull_a_new_network_before_it_runs() {
     let live = || Cluster::Live(Box::default());
     assert_eq!(waits(&["kubernetes.images", "cluster.network"], live()), spec.nodes.len());
     assert_eq!(waits(&["kubernetes.images", "kubernetes.join", "cluster.network"], live()), 0, "joins need it to run");
+    let promotes = ["kubernetes.images", "kubernetes.control-plane", "cluster.network"];
+    assert_eq!(waits(&promotes, live()), 0, "it waits for a step after the network");
     assert_eq!(waits(&["kubernetes.images"], live()), 0);
     assert_eq!(waits(&["kubernetes.images", "cluster.network"], Cluster::Absent), 0);
 }
@@ -89,7 +91,8 @@ fn the_cluster_is_configured_before_nodes_join() {
     let configured = Gate::Keys(KeysGate::Configured);
     let waiting: Vec<&str> =
         plan.items().filter(|(_, item)| item.waits.contains(&configured)).map(|(_, item)| item.step.as_str()).collect();
-    assert_eq!(waiting, ["kubernetes.join"; 4]);
+    let control_plane = ["kubernetes.join", "kubernetes.control-plane"];
+    assert_eq!(waiting, [control_plane.repeat(3), vec!["kubernetes.join"]].concat());
     assert_eq!(plan.items().filter(|(_, item)| item.opens == Some(configured.clone())).count(), 1);
 }
 
@@ -150,7 +153,7 @@ fn turns(plan: &Plan) -> Vec<String> {
 #[test]
 fn control_planes_join_one_at_a_time_and_the_witness_last() {
     let new = plan_of(Cluster::Absent, |_| {});
-    assert_eq!(turns(&new), ["cp3 kubernetes.join waits for cp2 to finish"]);
+    assert_eq!(turns(&new), ["cp3 kubernetes.control-plane waits for cp2 to finish"]);
     let restored = plan_for(&with_witness(), Cluster::Absent, |facts| {
         founded(facts);
         facts.kubernetes.restoring = true;
@@ -168,7 +171,7 @@ fn with_other_settings(joins: Option<&str>) -> Plan {
     live.nodes.retain(|name, _| Some(name) != joins.as_ref());
     let playbook = playbook::builtin();
     let only = |mut steps: Vec<Step>| {
-        let wanted = ["kubernetes.join", "kubernetes.kubelet-config", "cluster.config"];
+        let wanted = ["kubernetes.join", "kubernetes.control-plane", "kubernetes.kubelet-config", "cluster.config"];
         steps.retain(|step| wanted.contains(&step.id.as_str()));
         steps
     };
@@ -210,7 +213,7 @@ fn nodes_join_after_new_settings_are_tested() {
     assert_eq!(
         turns(&plan),
         [
-            "cp1 kubernetes.join waits for cp3 to finish",
+            "cp1 kubernetes.control-plane waits for cp3 to finish",
             "cp3 kubernetes.kubelet-config waits for cp2 to finish",
             "w1 kubernetes.kubelet-config waits for cp1 to finish",
             "cluster cluster.config waits for cp3 to finish",

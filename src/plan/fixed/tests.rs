@@ -368,3 +368,13 @@ fn an_external_endpoint_does_not_become_a_proxy_on_every_node() {
     running.seen("cp1").facts.ports = vec![ListeningPort { port: 7443, program: Some("haproxy".into()) }];
     assert_eq!(running.keys(), [""; 0]);
 }
+
+#[test]
+fn an_unfinished_control_plane_cannot_become_a_worker() {
+    let mut running = running();
+    running.live.nodes.get_mut(&"cp3".parse::<NodeName>().unwrap()).unwrap().labels.clear();
+    running.seen("cp3").facts.kubernetes.manifests.clear();
+    assert_eq!(running.keys(), [""; 0], "it waits for its turn");
+    running.node("cp3").role = Role::Worker;
+    assert_eq!(running.keys(), ["node.role"]);
+}

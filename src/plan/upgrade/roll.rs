@@ -58,7 +58,9 @@ pub fn items(roll: &Roll, steps: &[Step], context: &Context<'_>, stage: &Stage, 
                     "run `kbootstrap up` with the current version first, then upgrade",
                 );
             }
-            StepKind::Action(Action::KubeadmInit | Action::KubeadmJoin) if item.verdict.is_change() => {
+            StepKind::Action(Action::KubeadmInit | Action::KubeadmJoin | Action::KubeadmPromote)
+                if item.verdict.is_change() =>
+            {
                 item.verdict = op::refused(
                     format!("{} hasn't completely joined the cluster", context.node.name),
                     "finish that first: `kbootstrap up`",

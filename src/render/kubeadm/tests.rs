@@ -31,7 +31,7 @@ fn init_with_two_families() {
 #[test]
 fn joins() {
     let spec = sample::cluster();
-    insta::assert_snapshot!("join_control_plane", join(&spec, &spec.nodes[1], STUB));
+    insta::assert_snapshot!("join_control_plane", promotion(&spec, &spec.nodes[1], STUB));
     insta::assert_snapshot!("join_worker", join(&spec, &spec.nodes[4], PLAIN));
     insta::assert_snapshot!("discovery", node_conf(&spec, ca_path(&spec), "/var/lib/kubelet/pki/client.pem"));
 }

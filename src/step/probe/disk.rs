@@ -16,7 +16,7 @@ const PROBE_S: u32 = 60;
 /// The ops that start a new etcd member on their node.
 const fn beginnings(etcd: EtcdLayout) -> [&'static str; 2] {
     match etcd {
-        EtcdLayout::Stacked => ["kubeadm.init", "kubeadm.join"],
+        EtcdLayout::Stacked => ["kubeadm.init", "kubeadm.promote"],
         EtcdLayout::Service => ["etcd.start", "etcd.join"],
     }
 }

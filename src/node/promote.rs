@@ -1,0 +1,85 @@
+//! Makes a node that has [joined](super::join) a control plane. Only this part needs a turn, because it changes etcd's members.
+
+use super::{
+    encryption, etcd_client, etcd_membership,
+    join::{self, JOIN_S, State},
+    kubeadm, policies,
+};
+use crate::{
+    model::{etcd::EtcdLayout, op::Op, plan::Verdict},
+    render::kubeadm::{NodeFacts, promotion},
+    shell,
+    step::{Context, op},
+};
+
+/// The certificates that kubeadm creates for each control plane.
+const PAIRS: &str = "apiserver apiserver-etcd-client apiserver-kubelet-client front-proxy-client etcd/healthcheck-client \
+                     etcd/peer etcd/server";
+
+pub fn judge(context: &Context<'_>) -> Verdict {
+    // The join reports why it's refused.
+    if !context.node.is_control_plane() || matches!(join::state(context), State::Joined | State::Refused(_)) {
+        return Verdict::Satisfied;
+    }
+    let keys = context.spec.encryption.is_some().then(encryption::bring);
+    let ops = keys.into_iter().chain([promote_op(context), etcd_membership::settle_op(context)]);
+    op::change(vec![format!("+ {} becomes a control plane", context.node.name)], ops.collect())
+}
+
+fn promote_op(context: &Context<'_>) -> Op {
+    let etcd = context.spec.etcd;
+    let prepare = match etcd {
+        EtcdLayout::Stacked => {
+            etcd_membership::functions(context) + "kb_healthcheck; kb_drop_learner; kb_settle || exit 1"
+        }
+        EtcdLayout::Service => etcd_client::before_kubeadm(context),
+    };
+    let facts = NodeFacts { resolved_stub: context.seen.facts.os.resolved_stub };
+    let config = promotion(context.spec, context.node, facts);
+    let script = [
+        kubeadm::refuse_over_state(etcd.of_kubeadm(), &["/etc/kubernetes/manifests/kube-apiserver.yaml"]),
+        kubeadm::PROLOGUE.to_owned(),
+        policies::write(context.spec),
+        shell::function("kb_prepare_etcd", &prepare),
+        shell::file(include_str!("promote/promote.sh"), &[("kb_pairs", &PAIRS), ("kb_config", &config)]),
+    ];
+    op::node("kubeadm.promote", "kubeadm join as control plane", script.join("\n"), JOIN_S)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        pki::SharedPath,
+        step::testing::{World, change, kinds, script},
+    };
+
+    #[test]
+    fn only_further_control_planes_are_promoted() {
+        let world = World::bare();
+        let promotion = change(world.judge("cp2", judge));
+        assert_eq!(kinds(&promotion), ["kubeadm.promote", "etcd.settle"]);
+        assert!(script(&promotion, 0).contains("kb_url=https://10.0.0.11:2379"));
+        for (world, node) in [(&world, "cp1"), (&world, "w1"), (&World::live("cp2"), "cp2")] {
+            assert!(matches!(world.judge(node, judge), Verdict::Satisfied), "{node}");
+        }
+    }
+
+    /// Every run that is interrupted while a control plane waits for its turn leaves this.
+    #[test]
+    fn a_node_that_waited_for_its_turn_does_not_join_again() {
+        let mut world = World::live("cp3");
+        world.etcd_mut().members.pop();
+        let there = &mut world.seen.facts.kubernetes;
+        (there.configs, there.manifests, there.etcd_data) = (vec!["kubelet.conf".into()], Vec::new(), false);
+        there.shared_pki = SharedPath::ALL.map(|path| path.as_str().to_owned()).into();
+        assert!(world.judge("cp3", join::judge).is_change(), "the Node object is from an earlier join");
+        world.file(crate::node::kubelet::CONFIG, "kind: KubeletConfiguration");
+        assert!(matches!(world.judge("cp3", join::judge), Verdict::Satisfied));
+        assert_eq!(change(world.judge("cp3", judge)).disrupts, None);
+
+        world.seen.facts.kubernetes.configs.push("admin.conf".into());
+        assert_eq!(kinds(&change(world.judge("cp3", join::judge)))[0], "node.set-aside");
+        assert!(world.judge("cp3", judge).is_change());
+    }
+}

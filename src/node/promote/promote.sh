@@ -1,0 +1,9 @@
+# Makes a node a control plane. Its kubelet keeps running. The generated function kb_prepare_etcd waits until etcd is ready
+# for it.
+
+# Nothing uses these yet, and kubeadm would fail over a pair that an interrupted attempt has written only in part.
+for kb_pair in $kb_pairs; do rm -f "/etc/kubernetes/pki/$kb_pair.crt" "/etc/kubernetes/pki/$kb_pair.key"; done
+kb_prepare_etcd
+kb_write "$KB_IN/kubeadm.yaml" 600 root:root printf %s "$kb_config"
+kb_kubeadm join --config "$KB_IN/kubeadm.yaml" --skip-phases=kubelet-start \
+  --ignore-preflight-errors=FileAvailable--etc-kubernetes-kubelet.conf,Port-10250

@@ -99,7 +99,7 @@ impl Exec {
 /// Prints a node's output and errors, each line with `name` in front.
 fn show(name: &str, result: &Result<transport::Output, TransportError>, output: &Output) -> Result<(), Failure> {
     let prefixed = |text: &[u8]| -> String {
-        String::from_utf8_lossy(text).lines().map(|line| format!("{name}{line}\n")).collect()
+        String::from_utf8_lossy(text).lines().map(|line| format!("{name}{}\n", print::verbatim(line))).collect()
     };
     let errors = match result {
         Ok(ran) => {

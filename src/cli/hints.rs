@@ -1,5 +1,7 @@
 //! Commands in messages: a copied one must not change another cluster.
 
+use std::sync::LazyLock;
+
 use clap::{Command, CommandFactory};
 
 use super::Cli;
@@ -7,12 +9,12 @@ use super::Cli;
 /// Adds `-f FILE` to each kbootstrap command in the text that takes an inventory and names none. `file` is quoted for a shell.
 pub fn with_inventory(text: &str, file: &str) -> String {
     const PROGRAM: &str = "kbootstrap ";
-    let grammar = Cli::command();
+    static GRAMMAR: LazyLock<Command> = LazyLock::new(Cli::command);
     let mut parts = text.split(PROGRAM);
     let mut whole = parts.next().unwrap_or_default().to_owned();
     for part in parts {
         whole.push_str(PROGRAM);
-        match after_command(&grammar, part) {
+        match after_command(&GRAMMAR, part) {
             Some((command, rest)) if !names_inventory(rest, file) => {
                 whole.push_str(&format!("{command} -f {file}{rest}"));
             }

@@ -4,7 +4,7 @@ mod stages;
 
 use std::fmt::Write;
 
-use super::{Paint, counted, indented};
+use super::{Paint, counted, indented, print::verbatim};
 use crate::model::{
     op::{Keys, Late},
     plan::{Chain, Item, Notice, Owner, Plan, Verdict},
@@ -127,11 +127,11 @@ fn tree_item(text: &mut String, item: &Item, plan: &Plan, paint: Paint) {
             line(&refusal.hint);
         }
         Verdict::Change(change) => {
-            for diff in &change.diff {
+            for diff in change.diff.iter().map(|diff| verbatim(diff)) {
                 line(&match diff.chars().next() {
                     Some('+') => paint.green(diff),
                     Some('-') => paint.red(diff),
-                    _ => diff.clone(),
+                    _ => diff.into_owned(),
                 });
             }
             for op in &change.ops {

@@ -17,6 +17,9 @@ use indicatif::MultiProgress;
 /// elsewhere can't contain it.
 pub(super) static ESCAPE: LazyLock<String> = LazyLock::new(|| format!("{:032x}", rand::random::<u128>()));
 
+/// Replaces the program's name in [`verbatim`] text until it's printed.
+static PROGRAM: LazyLock<String> = LazyLock::new(|| format!("{:032x}", rand::random::<u128>()));
+
 /// Adds a file to the commands in a text.
 type Complete = fn(&str, &str) -> String;
 
@@ -36,6 +39,11 @@ pub(super) fn keep_below(progress: Option<MultiProgress>) {
 pub fn name_inventory(file: &str, complete: Complete) {
     // The first one stays: a command uses a single inventory.
     let _ = INVENTORY.set((escaped(file).into_owned(), complete));
+}
+
+/// Marks text in which commands are content and no hints, such as diffs and the output of nodes. They get no inventory.
+pub fn verbatim(text: &str) -> Cow<'_, str> {
+    if INVENTORY.get().is_some() { text.replace("kbootstrap ", &PROGRAM).into() } else { text.into() }
 }
 
 /// Prints a result to standard output.
@@ -102,8 +110,8 @@ impl Write for Log {
 pub(super) fn visible(text: &str) -> Cow<'_, str> {
     let shown = escaped(text);
     match INVENTORY.get() {
-        Some((file, complete)) if shown.contains("kbootstrap ") => Cow::Owned(complete(&shown, file)),
-        _ => shown,
+        Some((file, complete)) => complete(&shown, file).replace(PROGRAM.as_str(), "kbootstrap ").into(),
+        None => shown,
     }
 }
 

@@ -19,3 +19,12 @@ fn each_line_has_the_name_of_its_node() {
     assert_eq!(document["nodes"][0]["stdout"], "2\n", "one word is shell text: {ran}");
     assert_eq!((ran.code, &document["nodes"][0]["exit_status"]), (Some(4), &5.into()));
 }
+
+/// Hints get `-f cluster.toml`, and once the output of nodes and diffs got it too.
+#[test]
+fn commands_in_the_output_stay_as_they_are() {
+    let mut cluster = Cluster::new();
+    cluster.add(Machine::control_plane("cp1"));
+    let ran = cluster.run(&["exec", INVENTORY, "--", "echo", "kbootstrap up --yes"]);
+    assert_eq!(ran.stdout, "cp1  kbootstrap up --yes\n", "{ran}");
+}

@@ -8,6 +8,7 @@ use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
     inventory::catalogue,
+    ui::print,
 };
 
 /// Print the YAML that `up` applies for a component
@@ -32,7 +33,7 @@ impl Show {
         let component = wanted.unwrap_or_else(|| offer.by_default());
         let published = component.downloads.iter().map(|download| format!("# In addition to {}:\n", download.url));
         let files: Vec<String> = component.files.into_iter().map(|(_, yaml)| yaml).collect();
-        output.result(&(published.collect::<String>() + &files.join("---\n")))
+        output.result(&print::verbatim(&(published.collect::<String>() + &files.join("---\n"))))
     }
 
     fn unknown(&self) -> Error {

@@ -1,8 +1,9 @@
 //! `kbootstrap exec`: runs a command on several nodes.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use clap::{Args, ValueHint};
+use tokio::task::JoinSet;
 
 use super::{Format, Inventory, Output, open, reach};
 use crate::{
@@ -62,24 +63,26 @@ impl Exec {
         let password = open::sudo_password(&spec, &self.inventory)?;
         let connector = reach::connector();
         let script = Script::new(shell::wrap(&self.text()));
-        let start = |node: &&NodeSpec| {
+        let start = |(at, node): (usize, &&NodeSpec)| {
             let (connector, script) = (Arc::clone(&connector), script.clone());
             let target = reach::target(node, self.accept_new_host_keys, password.as_ref());
-            tokio::spawn(async move {
-                let connection = connector.connect(&target).await?;
-                connection.run(&script, Limits::within(LIMIT)).await
-            })
+            async move {
+                let run = async { connector.connect(&target).await?.run(&script, Limits::within(LIMIT)).await };
+                (at, run.await)
+            }
         };
-        let running: Vec<_> = nodes.iter().map(start).collect();
+        let mut running: JoinSet<_> = nodes.iter().enumerate().map(start).collect();
         let width = nodes.iter().map(|node| node.name.as_str().len()).max().unwrap_or(0);
-        let mut results = Vec::new();
-        for (node, running) in nodes.iter().zip(running) {
-            let result = running.await.expect("a command doesn't panic");
+        let mut results = BTreeMap::new();
+        while let Some(ended) = running.join_next().await {
+            let (at, result) = ended.expect("a command doesn't panic");
+            let node = nodes[at];
             if output.format() == Format::Human {
                 show(&format!("{:<width$}  ", node.name.as_str()), &result, output)?;
             }
-            results.push((node.name.as_str(), result));
+            results.insert(at, (node.name.as_str(), result));
         }
+        let results: Vec<_> = results.into_values().collect();
         if output.format() == Format::Json {
             output.document(&ui::json::exec(&results))?;
         }

@@ -8,7 +8,8 @@ fn each_line_has_the_name_of_its_node() {
     cluster.add(Machine::control_plane("cp1").program("answer", "printf 'one\\ntwo \\033[2K\\n'"));
     cluster.add(Machine::worker("w1").program("answer", "echo one; echo why >&2; exit 3"));
     let ran = cluster.run(&["exec", INVENTORY, "--", "answer"]);
-    assert_eq!(ran.stdout, "cp1  one\ncp1  two \\u{1b}[2K\nw1   one\n", "{ran}");
+    let (cp1, w1) = ("cp1  one\ncp1  two \\u{1b}[2K\n", "w1   one\n");
+    assert!([[cp1, w1].concat(), [w1, cp1].concat()].contains(&ran.stdout), "{ran}");
     assert_eq!((ran.code, ran.stderr.as_str()), (Some(4), "w1   why\nw1   exit status 3\n"), "{ran}");
 
     let ran = cluster.run(&["exec", INVENTORY, "--control-planes", "--", "printf", "%s|", "a  b", "$HOME"]);

@@ -20,11 +20,31 @@ pub fn judge(id: &StepId, title: &str, script: &Script, context: &Context<'_>) -
         Some(answer) => {
             let said = String::from_utf8_lossy(&answer.stdout).trim().chars().take(200).collect::<String>();
             let said = if said.is_empty() { String::new() } else { format!(": {said}") };
-            let diff = vec![format!("~ check failed with exit status {}{said}", answer.code)];
+            let mut diff = vec![format!("~ check failed with exit status {}{said}", answer.code)];
+            diff.extend(script.run.lines().map(|line| format!("$ {line}")));
             let limit = u32::try_from(script.timeout.duration().as_secs()).unwrap_or(u32::MAX).max(1);
             let run = proxy::exports(context.spec) + &script.run;
             op::change(diff, vec![op::node("script.run", title, run, limit)])
         }
         None => Verdict::Unknown("the check didn't run".to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        model::observe::CommandSeen,
+        step::testing::{World, change},
+    };
+
+    #[test]
+    fn the_plan_shows_what_will_run() {
+        let mut world = World::bare();
+        world.seen.commands.insert("site.agent".into(), CommandSeen { code: 1, stdout: Vec::new() });
+        let script =
+            Script { check: "false".into(), run: "cd /opt\nsh install\n".into(), timeout: "1m".parse().unwrap() };
+        let planned = change(world.judge("w1", |context| judge(&StepId::new("site.agent"), "agent", &script, context)));
+        assert_eq!(planned.diff, ["~ check failed with exit status 1", "$ cd /opt", "$ sh install"]);
     }
 }

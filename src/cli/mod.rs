@@ -100,7 +100,7 @@ pub struct Machines {
     #[command(flatten)]
     pub inventory: Inventory,
 
-    /// Folder with your own playbooks, which extend the built-in one
+    /// Folder with your own playbooks; default: `playbook` in the inventory
     #[arg(long, value_name = "FOLDER", help_heading = "Cluster options")]
     pub playbook: Option<PathBuf>,
 

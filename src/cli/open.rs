@@ -76,7 +76,7 @@ pub struct Means {
 pub fn means(spec: &ClusterSpec, machines: &Machines) -> Result<Means, Failure> {
     machines.inventory.for_changes()?;
     require_ca(spec)?;
-    let mut playbook = match &machines.playbook {
+    let mut playbook = match machines.playbook.as_ref().or(spec.playbook.as_ref()) {
         Some(folder) => playbook::load(folder)?,
         None => playbook::builtin(),
     };

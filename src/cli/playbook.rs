@@ -4,7 +4,7 @@ mod words;
 
 use std::path::PathBuf;
 
-use super::{Format, Output};
+use super::{Format, Inventory, Output, inventory::InventoryOption};
 use crate::{
     engine::Failure,
     error::ExitStatus,
@@ -29,7 +29,10 @@ enum Command {
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example: kbootstrap playbook show")]
 struct Show {
-    /// Folder with your own playbooks, which extend the built-in one
+    #[command(flatten)]
+    inventory: InventoryOption,
+
+    /// Folder with your own playbooks; default: `playbook` in the inventory
     #[arg(long, value_name = "FOLDER")]
     playbook: Option<PathBuf>,
 
@@ -76,8 +79,12 @@ impl Show {
             }
             return Ok(ExitStatus::Done);
         }
-        let playbook = match &self.playbook {
-            Some(folder) => playbook::load(folder)?,
+        let folder = match &self.playbook {
+            Some(folder) => Some(folder.clone()),
+            None => Inventory::from(self.inventory.clone()).spec_if_any()?.and_then(|spec| spec.playbook),
+        };
+        let playbook = match folder {
+            Some(folder) => playbook::load(&folder)?,
             None => playbook::builtin(),
         };
         match output.format() {

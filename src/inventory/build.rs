@@ -39,6 +39,7 @@ pub fn cluster(document: &Document<'_>, raw: raw::Inventory) -> Option<ClusterSp
     set(&mut spec.node_mask.v6, narrow(given.node_mask_v6));
     set(&mut spec.dns_domain, given.dns_domain);
     set(&mut spec.image_repository, given.image_repository);
+    spec.playbook = given.playbook;
     spec.extra_sans = given.extra_sans.into_iter().map(|san| san.value).collect();
     spec.ca = given.ca.into_iter().map(|digest| digest.value).collect();
     spec.endpoint = endpoint(raw.endpoint, spec.endpoint);

@@ -56,6 +56,7 @@ pub const KEYS: &[Key] = &[
     key("cluster.dns-domain", Fixed, "cluster.local", "DNS domain of services"),
     key("cluster.extra-sans", Rolling, "none", "additional names and IPs in the API server certificates"),
     key("cluster.image-repository", Rolling, "registry.k8s.io", "where the Kubernetes images are pulled from"),
+    key("cluster.playbook", Live, "none", "folder with your own playbooks, which extend the built-in one"),
     key("cluster.ca-sha256", Live, "written by `up`", "SHA-256 of the cluster's CA; backups must be signed by it"),
     key("cluster.endpoint.kind", Fixed, "local-proxy", "local-proxy (one on every node) or external (your load balancer)"),
     key("cluster.endpoint.name", Fixed, "api.NAME.internal", "DNS name of the API inside the cluster; required for external"),

@@ -76,6 +76,7 @@ pub struct Cluster {
     pub dns_domain: Option<At<DnsName>>,
     pub extra_sans: Vec<At<Host>>,
     pub image_repository: Option<At<ImageRepository>>,
+    pub playbook: Option<PathBuf>,
     pub ca: Vec<At<CaDigest>>,
 }
 

@@ -22,7 +22,7 @@ pub fn inventory(document: &Document<'_>, places: &Places) -> Inventory {
         default_known_hosts: places.home.as_deref().map(ssh::known_hosts).unwrap_or_default(),
         ssh_config: places.home.as_deref().map(SshConfig::load).unwrap_or_default(),
         endpoint: cluster.as_mut().and_then(|table| table.table("endpoint")).map(tables::endpoint).unwrap_or_default(),
-        cluster: cluster.map(tables::cluster).unwrap_or_default(),
+        cluster: cluster.map(|table| tables::cluster(table, places)).unwrap_or_default(),
         ssh: root.table("ssh").map(|table| ssh::settings(table, places)).unwrap_or_default(),
         repository: root.table("repository").map(tables::repository).unwrap_or_default(),
         proxy: root.table("proxy").filter(is_filled).map(tables::proxy),

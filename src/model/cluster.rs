@@ -1,6 +1,7 @@
 //! The wanted cluster: what a checked inventory describes.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -84,6 +85,8 @@ pub struct ClusterSpec {
     pub overrides: Overrides,
     /// Components of the platform.
     pub components: Vec<Component>,
+    /// The folder with the user's own playbooks.
+    pub playbook: Option<PathBuf>,
     /// Where the user's own manifests are.
     pub manifests: Vec<ManifestFolder>,
     /// The manifests of the components, and the user's own. `None` if the running command leaves them alone.
@@ -158,6 +161,7 @@ impl ClusterSpec {
             authorization: None,
             overrides: Overrides::default(),
             components: Vec::new(),
+            playbook: None,
             manifests: Vec::new(),
             sets: None,
             prune: false,

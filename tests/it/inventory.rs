@@ -79,3 +79,15 @@ fn ambiguous_inventory_is_refused_before_changes() {
     }
     assert!(with_variable(&["check"]).starts_with("exit 0\n"));
 }
+
+/// A forgotten `--playbook` would undo what the playbook has changed.
+#[test]
+fn the_inventory_names_its_playbook() {
+    let folder = folder();
+    let text = SMALLEST.replace("[cluster]\n", "[cluster]\nplaybook = \"site\"\n");
+    fs::write(folder.path().join("kbootstrap.toml"), text).unwrap();
+    let plan = |more: &[&str]| run_in(&folder.path().join("below"), &[&["plan"], more].concat(), &[]);
+    let shown = plan(&[]);
+    assert!(shown.starts_with("exit 2\n") && shown.contains(&format!("{}/site", folder.path().display())), "{shown}");
+    assert!(plan(&["--playbook", "other"]).contains(" other"));
+}

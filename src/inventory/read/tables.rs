@@ -21,7 +21,7 @@ use crate::model::mirror::{Mirror, RegistryName};
 use crate::model::net::Cidr;
 
 /// `[cluster]` without its endpoint, which was read before.
-pub fn cluster(mut table: Table<'_>) -> Cluster {
+pub fn cluster(mut table: Table<'_>, places: &Places) -> Cluster {
     table.need("name", "`name = \"lab\"`");
     table.need("kubernetes", "the version, such as `kubernetes = \"1.30.14\"`");
     let (pod_cidrs, pods_refused) = cidrs(table.value("pod-cidr"));
@@ -37,6 +37,7 @@ pub fn cluster(mut table: Table<'_>) -> Cluster {
         dns_domain: table.parsed("dns-domain"),
         extra_sans: table.list("extra-sans"),
         image_repository: table.parsed("image-repository"),
+        playbook: path(&mut table, "playbook", places),
         ca: table.one_or_more("ca-sha256"),
     };
     table.finish(elsewhere);

@@ -48,6 +48,8 @@ pub fn inventory(document: &Document<'_>, places: &Places) -> Inventory {
         if value.as_table().is_some() {
             let problem = Problem::at(value.span(), "`[node]` is a single table, but nodes are a list");
             document.push(problem.hint("write `[[node]]`, once for each node"));
+        } else if value.is_empty_list() {
+            document.push(Problem::at(value.span(), "there are no nodes").hint("add one for each machine"));
         } else {
             raw.nodes = value.array().iter().filter_map(|v| Some(node::node(v.table()?, places))).collect();
         }

@@ -130,6 +130,11 @@ impl<'d> Value<'d> {
         None
     }
 
+    /// Whether it's `[]`.
+    pub fn is_empty_list(&self) -> bool {
+        matches!(self.value.get_ref(), DeValue::Array(elements) if elements.is_empty())
+    }
+
     /// The elements of an array, or the value itself if it is none.
     pub fn one_or_more(&self) -> Vec<Value<'d>> {
         match self.value.get_ref() {

@@ -34,6 +34,11 @@ fn text(name: &str, bytes: Vec<u8>) -> Result<String, Problems> {
         let problem = Problem::whole(format!("larger than {} MiB", LARGEST >> 20));
         return Err(refused(name, String::new(), problem.hint("this doesn't look like an inventory: check the path")));
     }
+    // Text in UTF-16 has zeros too, but not in a row.
+    if bytes.windows(4).any(|four| four == [0; 4]) {
+        let problem = Problem::whole("this is a binary file").hint("pass the inventory, a TOML file");
+        return Err(refused(name, String::new(), problem));
+    }
     let text = String::from_utf8(bytes).map_err(|why| {
         let at = why.utf8_error().valid_up_to();
         // Everything before the bad byte is valid, so the position is the same in the converted text.

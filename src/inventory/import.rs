@@ -46,7 +46,8 @@ pub(super) fn recognise(file: &str, text: &str) -> Option<Problem> {
         let hint = format!("translate it first: kbootstrap init --from {tool} {}", shell::quote(file));
         return Some(Problem::whole(format!("this is a file for {tool}, not for kbootstrap")).hint(hint));
     }
-    parse(text).ok()?;
+    // An Ansible playbook is a list.
+    parse(text).map(drop).ok().or_else(|| serde_yaml_ng::from_str::<Vec<Mapping>>(text).map(drop).ok())?;
     let hint = "the command `init` writes one for your machines";
     Some(Problem::whole("this is YAML or JSON, but inventories are TOML").hint(hint))
 }

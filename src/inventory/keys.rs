@@ -154,14 +154,24 @@ pub(super) fn describe(path: &str) -> Option<String> {
 pub(super) fn elsewhere(word: &str) -> Option<String> {
     let parts = || KEYS.iter().filter_map(|key| key.path.rsplit_once('.'));
     // Table names get mixed up too: `[endpoint]` for `[cluster.endpoint]`.
-    let tables =
-        [("endpoint", "cluster.endpoint"), ("nodes", "[node]"), ("node", "[node]"), ("kubelet", "override.kubelet")];
+    let tables = [("endpoint", "cluster.endpoint"), ("nodes", "[node]"), ("kubelet", "override.kubelet")];
+    if word == "node" {
+        return Some("move `node = [...]` above the first table, or write `[[node]]` for each node".to_owned());
+    }
     if let Some((_, table)) = tables.iter().find(|(name, _)| *name == word) {
         return Some(format!("did you mean `[{table}]`?"));
     }
-    let others = [("version", "kubernetes"), ("hostname", "name"), ("ip", "address")];
-    if let Some((_, key)) = others.iter().find(|(name, _)| *name == word) {
-        return Some(format!("did you mean `{key}`?"));
+    // What other tools call our keys.
+    let others = [
+        ("version kubernetes-version kube-version", "`kubernetes`"),
+        ("hostname", "`name`"),
+        ("ip", "`address`"),
+        ("username", "`user` in [ssh]"),
+        ("bastion proxy-jump", "`jump` in [ssh]"),
+    ];
+    if let Some((_, key)) = others.iter().find(|(names, _)| names.split(' ').any(|name| name == word.replace('_', "-")))
+    {
+        return Some(format!("did you mean {key}?"));
     }
     if KEYS.iter().any(|key| key.path.split('.').next() == Some(word)) {
         return Some(format!("`[{word}]` is a separate table"));

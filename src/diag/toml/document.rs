@@ -104,6 +104,10 @@ impl<'a> Document<'a> {
 fn way_out(message: &str, line: &str) -> &'static str {
     if line.contains(['“', '”', '„', '‘', '’']) {
         "replace the curly quotes with straight ones: \""
+    } else if message.starts_with("duplicate key") && line.trim_start().starts_with("[[") {
+        "this list already exists above, in another form: add the entry there"
+    } else if message.starts_with("duplicate key") && line.trim_start().starts_with('[') {
+        "write each table only once; entries of a list, such as `[[node]]`, have two pairs of brackets"
     } else if message.starts_with("duplicate key") {
         "set each key only once, and write each table in one place"
     } else if message.starts_with("unclosed") {

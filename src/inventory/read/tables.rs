@@ -23,7 +23,7 @@ use crate::model::net::Cidr;
 /// `[cluster]` without its endpoint, which was read before.
 pub fn cluster(mut table: Table<'_>, places: &Places) -> Cluster {
     table.need("name", "`name = \"lab\"`");
-    table.need("kubernetes", "the version, such as `kubernetes = \"1.30.14\"`");
+    table.need("kubernetes", "the version, such as `kubernetes = \"1.37\"`");
     let (pod_cidrs, pods_refused) = cidrs(table.value("pod-cidr"));
     let (service_cidrs, services_refused) = cidrs(table.value("service-cidr"));
     let cluster = Cluster {

@@ -42,6 +42,11 @@ impl Report {
             std::fs::read(journal::plan_path(&folder, &run)).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
         let account = account(&folder, run).map_err(failed)?;
         if let Some(path) = &self.html {
+            // Other commands take the inventory in this place.
+            if path.is_file() && path.extension().is_none_or(|extension| extension != "html") {
+                let error = Error::new(format!("write {}", path.display())).cause("it exists, and isn't a web page");
+                return Err(error.hint("pass another name: --html report.html").exit(ExitStatus::Usage).into());
+            }
             let page = ui::page(&account, plan.as_ref(), &started(&account));
             let failed = |why: std::io::Error| Error::new(format!("write {}", path.display())).cause(why);
             std::fs::write(path, page).map_err(failed)?;

@@ -220,10 +220,25 @@ fn is_same(one: &Path, other: &Path) -> bool {
 /// Whether others than this user and root can change the file or its folder. They could add machines and keys of their choice,
 /// and get the password for sudo.
 fn is_unsafe(path: &Path) -> bool {
-    let trusted = [0, geteuid().as_raw()];
-    let is_open =
-        |path: &Path| fs::metadata(path).is_ok_and(|data| !trusted.contains(&data.uid()) || data.mode() & 0o022 != 0);
+    let me = geteuid().as_raw();
+    let text = |path| fs::read_to_string(path).unwrap_or_default();
+    let others_write = |data: fs::Metadata| {
+        let group_writes =
+            data.mode() & 0o020 != 0 && !is_only_member(me, data.gid(), &text("/etc/passwd"), &text("/etc/group"));
+        ![0, me].contains(&data.uid()) || data.mode() & 0o002 != 0 || group_writes
+    };
+    let is_open = |path: &Path| fs::metadata(path).is_ok_and(others_write);
     is_open(path) || path.parent().is_some_and(is_open)
+}
+
+/// Whether a group has only this user. Ubuntu creates such a group for each one, and lets it write.
+fn is_only_member(user: u32, group: u32, passwd: &str, groups: &str) -> bool {
+    /// The field `wanted` of all lines that have this number in the field `key`.
+    fn fields(text: &str, key: usize, number: u32, wanted: usize) -> Vec<&str> {
+        let lines = text.lines().filter(|line| line.split(':').nth(key) == Some(&number.to_string()));
+        lines.filter_map(|line| line.split(':').nth(wanted)).collect()
+    }
+    user != 0 && fields(groups, 2, group, 3) == [""] && fields(passwd, 3, group, 2) == [user.to_string()]
 }
 
 #[cfg(test)]
@@ -279,7 +294,9 @@ mod tests {
 
     #[test]
     fn others_cannot_plant_an_inventory_in_a_parent_folder() {
-        for (folder_mode, file_mode) in [(0o1777, 0o644), (0o770, 0o644), (0o700, 0o664), (0o700, 0o646)] {
+        // Other users may have a group of their own.
+        let by_group = [(0o770, 0o644), (0o700, 0o664)].into_iter().filter(|_| geteuid().is_root());
+        for (folder_mode, file_mode) in [(0o1777, 0o644), (0o700, 0o646)].into_iter().chain(by_group) {
             let folder = folder();
             change_mode(folder.path(), folder_mode);
             change_mode(&folder.path().join(NAME), file_mode);
@@ -288,5 +305,13 @@ mod tests {
             assert!(found.path().unwrap_err().report().contains("pass it with -f /"));
             assert_eq!(Found::search(None, folder.path()), Found::Here, "the user chose this folder");
         }
+    }
+
+    #[test]
+    fn only_the_group_of_the_user_may_write() {
+        let passwd = "ana:x:1000:1000:::\nbob:x:1001:1001:::\ncat:x:1002:1001:::\ndan:x:1003:1003:::\n";
+        let groups = "ana:x:1000:\nbob:x:1001:\ndan:x:1003:ana\n";
+        let alone = [1000, 1001, 1003, 1004].map(|id| is_only_member(id, id, passwd, groups));
+        assert_eq!(alone, [true, false, false, false]);
     }
 }

@@ -7,6 +7,7 @@ use crate::{
     cli::{Format, Machines, Output, control_planes::ControlPlanes},
     engine::Failure,
     error::{Error, ExitStatus},
+    model::observe::Observation,
     ui,
 };
 
@@ -25,8 +26,13 @@ impl Members {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
         let seen = ControlPlanes::look(&self.machines).await?;
         let Some(rows) = rows(&seen) else {
+            let silent = seen.observations.values().filter_map(|node| match node {
+                Observation::Unknown { error, .. } => Some(error),
+                Observation::Seen(_) => None,
+            });
             return Err(Error::new("list the members of etcd")
-                .cause("etcd doesn't answer on any control plane")
+                .cause("no control plane reports any")
+                .details(silent)
                 .hint("run `kbootstrap status`, or on a control plane: sudo crictl ps -a --name etcd")
                 .into());
         };

@@ -1,5 +1,7 @@
 //! `kbootstrap completions`: tab completion in shells.
 
+use std::{env, path::PathBuf};
+
 use clap::{Arg, Args, Command, CommandFactory, ValueHint};
 use clap_complete::{Shell, generate};
 
@@ -8,8 +10,6 @@ use crate::{engine::Failure, error::ExitStatus};
 
 /// Stands for the names of nodes until the script is complete.
 const NODES: &str = "@nodes@";
-/// What a script runs to get them.
-const ASK: &str = "(kbootstrap completions --nodes 2> /dev/null)";
 /// Commands that begin with a node. For fish, clap completes only options.
 const FISH: [&str; 2] = ["ssh", "node; and __fish_seen_subcommand_from remove replace"];
 
@@ -26,6 +26,10 @@ pub struct Completions {
     /// Print the names of all nodes instead, for these scripts
     #[arg(long, hide = true)]
     nodes: bool,
+
+    /// The command line so far, which may name an inventory
+    #[arg(last = true, hide = true, requires = "nodes")]
+    words: Vec<String>,
 }
 
 impl Completions {
@@ -33,12 +37,21 @@ impl Completions {
         let text = match self.shell {
             Some(shell) if !self.nodes => script(shell),
             _ => {
-                let spec = Inventory::from(InventoryOption::default()).spec()?;
+                let spec = Inventory::from(InventoryOption::of(self.inventory())).spec()?;
                 spec.nodes.iter().map(|node| format!("{}\n", node.name)).collect()
             }
         };
         output.result(&text)?;
         Ok(ExitStatus::Done)
+    }
+
+    /// The inventory on an unfinished command line.
+    fn inventory(&self) -> Option<PathBuf> {
+        let words = || self.words.iter().flat_map(|word| word.split('=')).filter(|word| !word.is_empty());
+        let option = words().skip_while(|word| !["-f", "--inventory"].contains(word)).nth(1);
+        let file = option.or_else(|| words().find(|word| word.ends_with(".toml")))?;
+        // The shell hasn't expanded it yet.
+        Some(file.strip_prefix("~/").zip(env::home_dir()).map_or_else(|| file.into(), |(rest, home)| home.join(rest)))
     }
 }
 
@@ -46,14 +59,20 @@ fn script(shell: Shell) -> String {
     let mut script = Vec::new();
     generate(shell, &mut naming_nodes(Cli::command()), "kbootstrap", &mut script);
     let script = String::from_utf8_lossy(&script);
+    let words = match shell {
+        Shell::Fish => "(commandline -opc)",
+        Shell::Zsh => "$words",
+        _ => "\"${COMP_WORDS[@]}\"",
+    };
+    let ask = format!("(kbootstrap completions --nodes -- {words} 2> /dev/null)");
     if shell != Shell::Fish {
-        return script.replace(NODES, &format!("${ASK}"));
+        return script.replace(NODES, &format!("${ask}"));
     }
     let begins = |command: &str| {
         let using = format!("__fish_kbootstrap_using_subcommand {command}");
-        format!("complete -c kbootstrap -n \"{using}\" -f -a \"{ASK}\"\n")
+        format!("complete -c kbootstrap -n \"{using}\" -f -a \"{ask}\"\n")
     };
-    script.replace(NODES, ASK) + &FISH.map(begins).concat()
+    script.replace(NODES, &ask) + &FISH.map(begins).concat()
 }
 
 /// The same command, with [`NODES`] as the value of all arguments that name a node.

@@ -49,6 +49,12 @@ pub struct InventoryOption {
     quiet: bool,
 }
 
+impl InventoryOption {
+    pub fn of(file: Option<PathBuf>) -> Self {
+        Self { file, quiet: true }
+    }
+}
+
 impl From<InventoryOption> for Inventory {
     fn from(option: InventoryOption) -> Self {
         Self { option, inventory: None }

@@ -34,15 +34,20 @@ fn completions_are_valid_shell() {
 #[test]
 fn nodes_are_completed_with_the_names_in_the_inventory() {
     let program = Path::new(env!("CARGO_BIN_EXE_kbootstrap")).parent().expect("a folder");
-    let complete = "source <(kbootstrap completions bash)\n\
-                    COMP_WORDS=(kbootstrap ssh c) COMP_CWORD=2\n\
-                    _kbootstrap kbootstrap c ssh\n\
-                    echo \"${COMPREPLY[@]}\"";
-    let mut bash = Command::new("bash");
-    bash.args(["-c", complete]).env("PATH", format!("{}:/usr/bin:/bin", program.display()));
-    bash.env("KBOOTSTRAP_INVENTORY", folder().join("fixtures/valid/two_and_a_witness.toml"));
-    let output = bash.output().expect("bash runs");
-    assert_eq!(String::from_utf8_lossy(&output.stdout), "cp1 cp2\n", "{output:?}");
+    let complete = |words: &str, variable: &str| {
+        let complete = format!(
+            "source <(kbootstrap completions bash)\n\
+             COMP_WORDS=(kbootstrap ssh {words} c) && COMP_CWORD=$((${{#COMP_WORDS[@]}} - 1))\n\
+             _kbootstrap kbootstrap c \"${{COMP_WORDS[-2]}}\"\n\
+             echo \"${{COMPREPLY[@]}}\""
+        );
+        let mut bash = Command::new("bash");
+        bash.args(["-c", &complete]).env("PATH", format!("{}:/usr/bin:/bin", program.display()));
+        let output = bash.env("KBOOTSTRAP_INVENTORY", variable).current_dir(folder().join("fixtures/valid")).output();
+        String::from_utf8_lossy(&output.expect("bash runs").stdout).into_owned()
+    };
+    assert_eq!(complete("", "two_and_a_witness.toml"), "cp1 cp2\n");
+    assert_eq!(complete("-f two_and_a_witness.toml", "smallest.toml"), "cp1 cp2\n");
 }
 
 #[test]

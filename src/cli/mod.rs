@@ -44,6 +44,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use rustix::process::{Resource, Rlimit, setrlimit};
+use serde_json::json;
 
 pub use crate::engine::Failure;
 pub use inventory::Inventory;
@@ -59,6 +60,7 @@ use crate::{
 #[derive(Debug, Parser)]
 #[command(name = "kbootstrap", version)]
 #[command(after_help = "\
+Example: kbootstrap init ubuntu@10.0.0.{11,12,13,21}, and then: kbootstrap up\n\n\
 Exit status: 0 done; 1 failed; 2 invalid arguments or inventory; 3 changes pending (plan --exit-code); \
 4 some nodes failed or could not be reached; 130 interrupted.")]
 pub struct Cli {
@@ -141,6 +143,7 @@ pub enum Command {
     Runs(runs::Runs),
     Report(report::Report),
     Playbook(playbook::Playbook),
+    #[command(alias = "completion")]
     Completions(completions::Completions),
     Man(man::Man),
     /// Print the version
@@ -176,7 +179,11 @@ impl Command {
             Self::Completions(completions) => completions.run(output),
             Self::Man(man) => man.run(),
             Self::Version => {
-                output.result(concat!("kbootstrap ", env!("CARGO_PKG_VERSION"), "\n"))?;
+                let version = env!("CARGO_PKG_VERSION");
+                match output.format() {
+                    Format::Human => output.result(&format!("kbootstrap {version}\n"))?,
+                    Format::Json => output.document(&json!({"schema": "kbootstrap.version/v1", "version": version}))?,
+                }
                 Ok(ExitStatus::Done)
             }
         }
@@ -223,7 +230,8 @@ fn log(verbose: u8) {
     let default = level[usize::from(verbose).min(level.len() - 1)];
     let filter = tracing_subscriber::EnvFilter::try_from_env("KBOOTSTRAP_LOG")
         .unwrap_or_else(|_| tracing_subscriber::EnvFilter::new(default));
-    tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| print::Log).with_ansi(false).without_time().init();
+    let log = tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| print::Log);
+    log.with_ansi(false).with_target(verbose > 0).without_time().init();
 }
 
 /// Prints the help text or the usage error.

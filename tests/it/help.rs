@@ -9,6 +9,7 @@ use crate::kbootstrap::{folder, run};
 fn version_is_printed_to_stdout() {
     assert_eq!(run(&["--version"]), format!("exit 0\n--- stdout\nkbootstrap {}\n", env!("CARGO_PKG_VERSION")));
     assert_eq!(run(&["version"]), run(&["--version"]));
+    assert!(run(&["version", "-o", "json"]).contains("\"schema\": \"kbootstrap.version/v1\""));
 }
 
 #[test]

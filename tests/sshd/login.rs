@@ -161,16 +161,21 @@ async fn agent_signs_with_rsa_keys_and_may_be_empty() {
 }
 
 #[tokio::test]
-async fn too_many_keys_show_the_error_of_the_server() {
+async fn more_keys_than_the_server_allows_need_more_connections() {
     let server = Server::start_with("MaxAuthTries 2");
-    let mut target = server.target();
-    target.identity_files.clear();
-    for n in 0..4 {
-        let stranger = server.path(&format!("stranger{n}"));
-        keygen(&stranger, "ed25519");
-        target.identity_files.push(stranger);
+    let strangers: Vec<_> = (0..6).map(|n| server.path(&format!("stranger{n}"))).collect();
+    strangers.iter().for_each(|stranger| keygen(stranger, "ed25519"));
+    let after = |count: usize| {
+        let mut target = server.target();
+        target.identity_files.splice(..0, strangers[..count].iter().cloned());
+        target
+    };
+    for count in 1..6 {
+        if let Err(error) = connect(&after(count)).await {
+            panic!("after {count} other keys: {error}\n{}", server.log());
+        }
     }
-    let error = refused(&target).await;
+    let error = refused(&after(6)).await;
     assert!(error.to_string().contains("Too many authentication failures"), "{error}");
     assert!(error.hint().unwrap().contains("set `key` to the right key file"), "{error:?}");
 }

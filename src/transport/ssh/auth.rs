@@ -16,35 +16,47 @@ use crate::transport::Cause;
 use super::handler::{Handler, Seen};
 use super::key_file::{self, KeyFile};
 
-/// Logs in, or returns everything that was tried.
-pub(super) async fn authenticate(handle: &mut Handle<Handler>, seen: &Seen, target: &SshTarget) -> Result<(), Cause> {
-    let mut attempt = Login { handle, user: &target.user, tried: Vec::new(), named: Vec::new(), refused: Vec::new() };
+/// What has failed so far, on all connections to a machine.
+#[derive(Default)]
+pub(super) struct Failed {
+    /// Each key that was tried or skipped, with the result.
+    notes: Vec<String>,
+    /// Keys and certificates that weren't accepted. The agent often has the same keys as the files, and each attempt counts for
+    /// the server.
+    refused: Vec<Vec<u8>>,
+}
+
+/// Logs in with a key that hasn't failed yet, or returns everything that was tried.
+pub(super) async fn authenticate(
+    handle: &mut Handle<Handler>,
+    seen: &Seen,
+    target: &SshTarget,
+    failed: &mut Failed,
+) -> Result<(), Cause> {
+    let mut attempt = Login { handle, seen, user: &target.user, failed, named: Vec::new() };
     let done = attempt.files(&target.identity_files).await
         || attempt.agent(&target.agent, target.identities_only).await
         || attempt.files(&target.default_files).await;
     if done {
         return Ok(());
     }
-    let closed = attempt.handle.is_closed();
-    let mut tried = attempt.tried;
     let farewell = seen.farewell();
-    if closed && farewell.is_none() {
+    if attempt.handle.is_closed() && farewell.is_none() {
         return Err(seen.lost("the server closed the connection during login"));
     }
     // After too many keys, the server sends a message and closes the connection.
     let cut_off = farewell.is_some();
-    tried.extend(farewell);
+    let tried = failed.notes.iter().cloned().chain(farewell).collect();
     Err(Cause::Auth { user: target.user.clone(), tried, cut_off })
 }
 
 struct Login<'a> {
     handle: &'a mut Handle<Handler>,
+    seen: &'a Seen,
     user: &'a str,
-    tried: Vec<String>,
+    failed: &'a mut Failed,
     /// Keys from files that only an agent can use. It tries them first.
     named: Vec<PublicKey>,
-    /// Keys that weren't accepted. The agent often has the same keys as the files, and each attempt counts for the server.
-    refused: Vec<PublicKey>,
 }
 
 impl Login<'_> {
@@ -52,9 +64,6 @@ impl Login<'_> {
     async fn files(&mut self, paths: &[PathBuf]) -> bool {
         let mut certificates = Vec::new();
         for path in paths {
-            if self.handle.is_closed() {
-                break;
-            }
             let name = format!("key file {}", path.display());
             match key_file::load(path).await {
                 Ok(KeyFile::Certificate(certificate)) => certificates.push(*certificate),
@@ -86,17 +95,19 @@ impl Login<'_> {
                 self.note(&format!("{name}: for RSA, it must be loaded into ssh-agent with its key (ssh-add)"));
                 continue;
             }
+            if !self.may_try(certificate.to_bytes()) {
+                continue;
+            }
             let result = self.handle.authenticate_openssh_cert(self.user, key.clone(), certificate.clone()).await;
             if self.accepted(&name, result.map_err(|error| error.to_string())) {
                 return true;
             }
         }
-        if has(&self.refused, &public) {
+        if !self.may_try(public.to_bytes()) {
             return false;
         }
         let hash = self.hash_for(&public).await;
         let result = self.handle.authenticate_publickey(self.user, PrivateKeyWithHashAlg::new(key, hash)).await;
-        self.refused.push(public);
         self.accepted(name, result.map_err(|error| error.to_string()))
     }
 
@@ -123,9 +134,6 @@ impl Login<'_> {
         keys.retain(|key| !only_named || has(&self.named, &key.public_key()));
         keys.sort_by_key(|key| !has(&self.named, &key.public_key()));
         for key in keys {
-            if self.handle.is_closed() {
-                break;
-            }
             if self.agent_key(&mut agent, key).await {
                 return true;
             }
@@ -134,13 +142,18 @@ impl Login<'_> {
     }
 
     async fn agent_key(&mut self, agent: &mut AgentClient<UnixStream>, key: AgentIdentity) -> bool {
+        let bytes = match &key {
+            AgentIdentity::PublicKey { key, .. } => key.to_bytes(),
+            AgentIdentity::Certificate { certificate, .. } => certificate.to_bytes(),
+        };
+        if !self.may_try(bytes) {
+            return false;
+        }
         let public = key.public_key().into_owned();
         let hash = self.hash_for(&public).await;
         let name = format!("ssh-agent key {} {}", public.algorithm(), public.fingerprint(HashAlg::Sha256));
         let result: Result<AuthResult, AgentAuthError> = match key {
-            AgentIdentity::PublicKey { .. } if has(&self.refused, &public) => return false,
             AgentIdentity::PublicKey { key, .. } => {
-                self.refused.push(public);
                 self.handle.authenticate_publickey_with(self.user, key, hash, agent).await
             }
             AgentIdentity::Certificate { certificate, .. } => {
@@ -148,6 +161,16 @@ impl Login<'_> {
             }
         };
         self.accepted(&name, result.map_err(|error| error.to_string()))
+    }
+
+    /// Whether the connection is open, and this key or certificate is new. It then counts as refused.
+    fn may_try<E>(&mut self, bytes: Result<Vec<u8>, E>) -> bool {
+        let is_open = !self.handle.is_closed() && self.seen.farewell().is_none();
+        let Some(bytes) = bytes.ok().filter(|bytes| is_open && !self.failed.refused.contains(bytes)) else {
+            return false;
+        };
+        self.failed.refused.push(bytes);
+        true
     }
 
     /// The hash for an RSA signature: the server's choice, or SHA-512. Other keys don't need one.
@@ -173,7 +196,9 @@ impl Login<'_> {
 
     /// Records a failed attempt. Always returns false.
     fn note(&mut self, outcome: &str) -> bool {
-        self.tried.push(outcome.into());
+        if self.failed.notes.iter().all(|known| known != outcome) {
+            self.failed.notes.push(outcome.into());
+        }
         false
     }
 }

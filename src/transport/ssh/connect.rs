@@ -13,7 +13,7 @@ use tokio::net::TcpStream;
 use crate::model::ssh::SshTarget;
 use crate::transport::{Cause, Stage};
 
-use super::auth;
+use super::auth::{self, Failed};
 use super::handler::{Handler, Seen};
 use super::host_key::Verifier;
 use super::jump::Jumps;
@@ -21,7 +21,7 @@ use super::jump::Jumps;
 /// How many bytes each side may send on a channel before the other has read them. Large enough for fast connections with high
 /// latency.
 const WINDOW: u32 = 4 << 20;
-/// How often to try a handshake.
+/// How many connections one login may need. More could get this machine banned by the server.
 const TRIES: u32 = 3;
 
 /// A byte stream to an SSH server.
@@ -35,11 +35,13 @@ pub(super) struct Login {
 }
 
 /// Connects, verifies the host key and logs in, each with its own timeout. If the server closes the connection during the
-/// handshake, for example because of its `MaxStartups`, tries again.
+/// handshake, for example because of its `MaxStartups`, tries again. If it does so after too many keys, continues with the
+/// next one.
 pub(super) async fn login(target: &SshTarget, jumps: &Jumps) -> Result<Login, Cause> {
-    let mut tries = 1;
+    let (mut tries, mut failed) = (1, Failed::default());
     loop {
-        match attempt(target, jumps).await {
+        match attempt(target, jumps, &mut failed).await {
+            Err(Cause::Auth { cut_off: true, .. }) if tries < TRIES => tries += 1,
             Err(Cause::Handshake { .. }) if tries < TRIES => {
                 // 100 to 300 ms, then twice that, which gives other connections time to finish.
                 let pause = Duration::from_millis(100).mul_f32(1.0 + 2.0 * rand::random::<f32>());
@@ -51,24 +53,30 @@ pub(super) async fn login(target: &SshTarget, jumps: &Jumps) -> Result<Login, Ca
     }
 }
 
-async fn attempt(target: &SshTarget, jumps: &Jumps) -> Result<Login, Cause> {
+async fn attempt(target: &SshTarget, jumps: &Jumps, failed: &mut Failed) -> Result<Login, Cause> {
     let verifier = Verifier::load(target).await?;
     let limit = target.timeouts.connect;
     match &target.jump {
         None => {
             let socket = within(Stage::Connect, limit, tcp(target)).await?;
-            enter(target, verifier, socket, Seen::default()).await
+            enter(target, verifier, socket, Seen::default(), failed).await
         }
         Some(host) => {
             let jump = jumps.get(host).await?;
             let stream = within(Stage::Connect, limit, jump.dial(target)).await?;
-            enter(target, verifier, stream, Seen::behind(jump)).await
+            enter(target, verifier, stream, Seen::behind(jump), failed).await
         }
     }
 }
 
 /// Verifies the host key and logs in over an open stream.
-async fn enter(target: &SshTarget, verifier: Verifier, stream: impl Socket, seen: Seen) -> Result<Login, Cause> {
+async fn enter(
+    target: &SshTarget,
+    verifier: Verifier,
+    stream: impl Socket,
+    seen: Seen,
+    failed: &mut Failed,
+) -> Result<Login, Cause> {
     let limits = target.timeouts;
     let seen = Arc::new(seen);
     let config = Arc::new(config(target, &verifier));
@@ -79,7 +87,7 @@ async fn enter(target: &SshTarget, verifier: Verifier, stream: impl Socket, seen
             .map_err(|error| seen.refusal().unwrap_or_else(|| broken_handshake(&error)))
     };
     let mut handle = within(Stage::Handshake, limits.handshake, handshake).await?;
-    within(Stage::Auth, limits.auth, auth::authenticate(&mut handle, &seen, target)).await?;
+    within(Stage::Auth, limits.auth, auth::authenticate(&mut handle, &seen, target, failed)).await?;
     Ok(Login { handle, seen })
 }
 

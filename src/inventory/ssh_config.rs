@@ -1,10 +1,11 @@
 //! What `~/.ssh/config` says about a host (ssh_config(5)): where it is, and how to log in.
 //!
-//! Nothing from the file is run. `ProxyCommand` is an error where it would be needed, and a `Match` that depends on more than
-//! host names is skipped with a warning.
+//! Nothing from the file is run. A `ProxyCommand` other than `ssh -W` is an error where it would be needed, and a `Match` that
+//! depends on more than host names is skipped with a warning.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
+use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
@@ -116,26 +117,16 @@ impl SshConfig {
         }
     }
 
-    /// The files that an `Include` means, in the order of their names. Wildcards work in file names, not in folder names.
+    /// The files that an `Include` means, in the order of their names.
     fn included(&self, value: &str) -> Vec<PathBuf> {
         let path = self.home.join(".ssh").join(self.file(value));
-        let Some(name) = path.file_name().and_then(|name| name.to_str()).filter(|name| name.contains(['*', '?']))
-        else {
-            return vec![path];
-        };
-        let is_meant = |path: &PathBuf| {
-            let found = path.file_name().unwrap_or_default().to_string_lossy();
-            !found.starts_with('.') && pattern::matches(name.as_bytes(), &found)
-        };
-        let entries = path.parent().and_then(|folder| fs::read_dir(folder).ok()).into_iter().flatten().flatten();
-        let mut files: Vec<PathBuf> = entries.map(|entry| entry.path()).filter(is_meant).collect();
-        files.sort();
-        files
+        let step = |paths: Vec<PathBuf>, name| paths.iter().flat_map(|folder| entries(folder, name)).collect();
+        path.iter().fold(vec![PathBuf::new()], step)
     }
 
-    /// A path with `~` and `%d` for the home folder.
+    /// A path with `~`, `%d` or `${HOME}` for the home folder.
     fn file(&self, value: &str) -> PathBuf {
-        match value.strip_prefix("~/").or_else(|| value.strip_prefix("%d/")) {
+        match ["~/", "%d/", "${HOME}/"].iter().find_map(|home| value.strip_prefix(home)) {
             Some(rest) => self.home.join(rest),
             None => value.into(),
         }
@@ -210,7 +201,8 @@ impl SshConfig {
                 let why = format!("{at}: kbootstrap doesn't run the `ProxyCommand` for {name}");
                 let hint =
                     "write `ProxyJump HOST` there instead, or set `jump` under [ssh]; `jump = []` connects directly";
-                said.jump.get_or_insert_with(|| Err(Invalid::new(why).hint(hint)));
+                let host = forwards_through(values).ok_or_else(|| Invalid::new(why).hint(hint));
+                said.jump.get_or_insert_with(|| Ok(vec![parse(at, host?)?]));
             }
             "identityfile" if value != "none" => said.keys.push(self.file(value)),
             // A certificate must be known before its key is tried.
@@ -247,6 +239,28 @@ impl SshConfig {
     }
 }
 
+/// The entries of a folder that a name with wildcards means, sorted.
+fn entries(folder: &Path, name: &OsStr) -> Vec<PathBuf> {
+    let Some(name) = name.to_str().filter(|name| name.contains(['*', '?'])) else { return vec![folder.join(name)] };
+    let is_meant = |path: &PathBuf| {
+        let found = path.file_name().unwrap_or_default().to_string_lossy();
+        !found.starts_with('.') && pattern::matches(name.as_bytes(), &found)
+    };
+    let mut paths: Vec<PathBuf> =
+        fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).filter(is_meant).collect();
+    paths.sort();
+    paths
+}
+
+/// The jump host of a `ProxyCommand` that does nothing else than `ProxyJump`: `ssh -q -W %h:%p bastion`.
+pub(super) fn forwards_through(command: &[String]) -> Option<&str> {
+    let words: Vec<&str> = command.iter().map(String::as_str).filter(|word| *word != "-q").collect();
+    match words[..] {
+        ["ssh", "-W", "%h:%p", host] | ["ssh", host, "-W", "%h:%p"] => Some(host),
+        _ => None,
+    }
+}
+
 fn parse<T: FromStr<Err = Invalid>>(at: &str, value: &str) -> Result<T, Invalid> {
     value.parse().map_err(|why| located(at, &why))
 }
@@ -268,7 +282,7 @@ pub(super) fn split(line: &str) -> (String, Vec<String>) {
 }
 
 /// The words of a text, without quotes and comments.
-fn words(text: &str) -> Vec<String> {
+pub(super) fn words(text: &str) -> Vec<String> {
     let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
     for c in text.chars() {
         match c {

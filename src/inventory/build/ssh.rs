@@ -233,7 +233,7 @@ mod tests {
 
     #[test]
     fn a_proxy_command_is_a_problem_only_where_it_is_needed() {
-        let config = "ProxyCommand ssh -W %h:%p bastion";
+        let config = "ProxyCommand nc -x proxy %h %p";
         let why = login(config, "", "").unwrap_err();
         assert!(why.contains("config:1: kbootstrap doesn't run the `ProxyCommand` for cp1"), "{why}");
         assert!(why.contains("address = \"cp1\""), "{why}");

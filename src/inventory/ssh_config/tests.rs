@@ -113,12 +113,20 @@ fn jump_hosts() {
     assert_eq!(jump("ProxyJump me@outer:22,ssh://inner\nProxyCommand never").unwrap(), ["outer", "inner"]);
     assert_eq!(jump("ProxyJump none\nProxyJump other").unwrap(), [""; 0]);
     assert_eq!(jump("Host *\nProxyJump cp1").unwrap(), [""; 0]);
+    assert_eq!(jump("ProxyCommand ssh -q -W %h:%p me@bastion").unwrap(), ["bastion"]);
     assert_eq!(jump("ProxyCommand none").unwrap(), [""; 0]);
 }
 
 #[test]
 fn commands_are_refused_with_their_line() {
-    let why = jump("User me\nProxyCommand ssh -W %h:%p bastion").unwrap_err();
+    let why = jump("User me\nProxyCommand ssh -i key -W %h:%p bastion").unwrap_err();
     assert!(why.message().ends_with(".ssh/config:2: kbootstrap doesn't run the `ProxyCommand` for cp1"), "{why}");
     assert!(why.way_out().unwrap().contains("ProxyJump"));
+}
+
+#[test]
+fn included_folders_can_have_wildcards() {
+    let home = home(&[("config", "Include ${HOME}/.ssh/*/config"), ("work/config", "IdentityFile /id")]);
+    let found = SshConfig::load(home.path()).about(&"cp1".parse().unwrap());
+    assert_eq!(found.keys, [PathBuf::from("/id")]);
 }

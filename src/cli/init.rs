@@ -14,7 +14,7 @@ use clap::{ArgAction, Args};
 use super::{
     Format, Output, check,
     inventory::{NAME as INVENTORY, name_in_messages},
-    reach,
+    open, reach,
 };
 use crate::{
     engine::Failure,
@@ -45,7 +45,7 @@ pub struct Init {
     #[arg(value_name = "MACHINE", required_unless_present = "from")]
     machines: Vec<Machine>,
 
-    /// Translate another tool's file instead. TOOL is terraform, ansible, k0sctl, vagrant or multipass
+    /// Translate another tool's file instead, or - for standard input. TOOL is terraform, ansible, k0sctl, vagrant or multipass
     #[arg(long, value_names = ["TOOL", "FILE"], num_args = 2, action = ArgAction::Set)]
     #[arg(conflicts_with = "machines")]
     from: Vec<String>,
@@ -69,6 +69,10 @@ pub struct Init {
     /// Connect through this jump host, as [USER@]HOST[:PORT]
     #[arg(long, short = 'J', value_name = "MACHINE")]
     jump: Option<String>,
+
+    /// Ask for the password that sudo needs on the machines
+    #[arg(long)]
+    sudo_password: bool,
 
     /// Accept and record unknown SSH host keys; changed keys are always refused
     #[arg(long)]
@@ -132,6 +136,7 @@ impl Init {
         for NewMachine { login, .. } in &mut new.machines {
             login.key = key.clone().or(login.key.take());
             login.jump = self.jump.clone().or(login.jump.take());
+            login.sudo_password = self.sudo_password;
         }
         Ok(new)
     }
@@ -139,20 +144,29 @@ impl Init {
     /// Proposes names and roles for the machines. Returns warnings.
     async fn propose(&self, new: &mut NewInventory) -> Result<Vec<String>, Failure> {
         // These are placeholders until the machines have answered.
-        for (at, machine) in new.machines.iter_mut().enumerate() {
+        let mut trial = new.clone();
+        for (at, machine) in trial.machines.iter_mut().enumerate() {
             machine.name = format!("machine{at}");
             machine.role = if at == 0 { Role::ControlPlane } else { Role::Worker }.to_string();
             machine.node_ip = Some(format!("192.0.2.{at}"));
         }
-        let (nodes, seen) = self.observe(new).await?;
-        let zones = propose::zones(&seen);
-        let facts: Vec<Facts> = seen.into_iter().map(|seen| seen.facts).collect();
+        let (nodes, seen) = self.observe(&trial).await?;
+        // What the other tool's file says comes first.
+        let mut zones = propose::zones(&seen);
+        let mut facts: Vec<Facts> = seen.into_iter().map(|seen| seen.facts).collect();
+        for (at, machine) in new.machines.iter().enumerate() {
+            zones[at] = machine.zone.as_ref().and_then(|zone| zone.parse().ok()).or(zones[at].take());
+            if !machine.name.is_empty() {
+                facts[at].identity.hostname.clone_from(&machine.name);
+            }
+        }
         let roles = propose::roles(&facts, &zones);
         for (at, machine) in new.machines.iter_mut().enumerate() {
+            let node_ip = || propose::node_ip(&nodes[at].address, at, &facts).map(|ip| ip.to_string());
             machine.name.clone_from(&facts[at].identity.hostname);
             machine.role = roles[at].to_string();
             machine.zone = zones[at].as_ref().map(ToString::to_string);
-            machine.node_ip = propose::node_ip(&nodes[at].address, at, &facts).map(|ip| ip.to_string());
+            machine.node_ip = machine.node_ip.take().or_else(node_ip);
         }
         let mut warnings = propose::warnings(&facts);
         for Rename { machine, why, to } in propose::renames(&facts) {
@@ -170,10 +184,14 @@ impl Init {
         let places = Places { folder: self.inventory.parent().map(Path::to_path_buf).unwrap_or_default(), home };
         let spec = inventory::parse(&name, &self.text(new), &places);
         let spec = spec.map_err(|problems| Failure::Problems(vec![problems]))?;
+        let password = open::sudo_password(&spec, &self.inventory)?;
         let cloud = Read::File { path: propose::CLOUD_INIT.to_owned(), content: ContentRead::Always };
         let target = |node: &NodeSpec| Target {
             name: node.name.clone(),
-            ssh: SshTarget { node: node.address.to_string(), ..reach::target(node, self.accept_new_host_keys, None) },
+            ssh: SshTarget {
+                node: node.address.to_string(),
+                ..reach::target(node, self.accept_new_host_keys, password.as_ref())
+            },
             ask: Ask::new([&cloud]),
             keep: false,
         };
@@ -194,9 +212,12 @@ impl Init {
         }
         let why = format!("{} of {} machines can't be inspected", errors.len(), spec.nodes.len());
         let error = self.failed(why).details(errors).exit(ExitStatus::Partial);
-        // The other machines usually need the same. There is no inventory yet where `key` could be set.
+        // The other machines usually need the same. There is no inventory yet where keys could be set.
+        let with_options = |hint: &str| {
+            hint.replace("set `key` to", "pass --key with").replace("set `sudo = \"password\"`", "pass --sudo-password")
+        };
         Err(match first_hint {
-            Some(hint) => error.hint(hint.replace("set `key` to", "pass --key with")).into(),
+            Some(hint) => error.hint(with_options(hint)).into(),
             None => error.into(),
         })
     }
@@ -209,7 +230,7 @@ impl Init {
 /// Translates the file of another tool.
 fn import(tool: &str, file: &str) -> Result<NewInventory, Error> {
     let failed = || Error::new(format!("import {file}")).exit(ExitStatus::Usage);
-    let text = fs::read_to_string(file).map_err(|why| failed().cause(why))?;
+    let text = fs::read_to_string(if file == "-" { "/dev/stdin" } else { file }).map_err(|why| failed().cause(why))?;
     inventory::import(tool, &text).map_err(|why| {
         let error = failed().cause(why.message());
         match why.way_out() {

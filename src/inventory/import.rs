@@ -23,7 +23,7 @@ const RUNS_PODS: &str = "control planes run your pods only if there are no worke
 /// The tool is unknown, or the text isn't one of its files.
 pub fn import(tool: &str, text: &str) -> Result<NewInventory, Invalid> {
     let mut new = match tool {
-        "ansible" => ansible::read(text)?,
+        "ansible" | "kubespray" => ansible::read(text)?,
         "k0sctl" => k0sctl::read(text)?,
         "terraform" => terraform::read(text)?,
         "multipass" => multipass::read(text)?,
@@ -34,6 +34,9 @@ pub fn import(tool: &str, text: &str) -> Result<NewInventory, Invalid> {
                 .hint("use terraform, ansible, k0sctl, vagrant or multipass, or pass the machines' addresses"));
         }
     };
+    if new.machines.is_empty() {
+        return Err(Invalid::new("it has no machines").hint("create them first"));
+    }
     if new.has_roles() {
         add_names(&mut new);
     }
@@ -69,7 +72,10 @@ fn add_names(new: &mut NewInventory) {
 fn parse(text: &str) -> Result<Mapping, Invalid> {
     let first = Deserializer::from_str(text).next().map_or(Ok(Value::Null), Value::deserialize);
     let merged = first.and_then(|mut value| value.apply_merge().map(|()| value));
-    merged.and_then(serde_yaml_ng::from_value).map_err(|why| Invalid::new(why.to_string()))
+    match merged.map_err(|why| Invalid::new(why.to_string()))? {
+        Value::Mapping(mapping) => Ok(mapping),
+        _ => Err(Invalid::new("it has neither JSON nor YAML with keys").hint("pass the tool's output as JSON")),
+    }
 }
 
 /// A jump host as inventories have it.
@@ -87,6 +93,12 @@ fn take<T: DeserializeOwned>(from: &mut Mapping, key: &str) -> Option<T> {
     let value = serde_yaml_ng::from_value(from.get(key)?.clone()).ok()?;
     from.shift_remove(key);
     Some(value)
+}
+
+/// Takes a port, which templates often turn into a string.
+fn take_port(from: &mut Mapping, key: &str) -> Option<u16> {
+    let port = from.get(key)?.as_str().and_then(|port| port.parse().ok());
+    port.inspect(|_| drop(from.shift_remove(key))).or_else(|| take(from, key))
 }
 
 /// Notes everything that was not taken out of a mapping.

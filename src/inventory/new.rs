@@ -33,8 +33,10 @@ pub struct Login {
     pub port: Option<u16>,
     /// A private key file.
     pub key: Option<String>,
-    /// A jump host.
+    /// Jump hosts, separated by commas.
     pub jump: Option<String>,
+    /// Whether sudo asks for a password.
+    pub sudo_password: bool,
 }
 
 /// What most clusters need besides Kubernetes.
@@ -86,7 +88,7 @@ impl NewInventory {
             text.push_str("\n[ssh]\n");
         }
         for (key, value) in ssh {
-            let needs_sudo = key == "user" && value.as_str() != Some("root");
+            let needs_sudo = key == "user" && value.as_str() != Some("root") && !shared.sudo_password;
             text.push_str(&line(key, value, if needs_sudo { "needs passwordless sudo" } else { "" }));
         }
         text
@@ -123,6 +125,7 @@ impl Login {
             port: shared.port.filter(|port| other.port == Some(*port)),
             key: shared.key.filter(|key| other.key.as_ref() == Some(key)),
             jump: shared.jump.filter(|jump| other.jump.as_ref() == Some(jump)),
+            sudo_password: shared.sudo_password && other.sudo_password,
         };
         logins.reduce(common).unwrap_or_default()
     }
@@ -138,7 +141,8 @@ impl Login {
             ("user", user.map(Value::from)),
             ("port", port.map(|port| Value::from(i64::from(port)))),
             ("key", key.map(Value::from)),
-            ("jump", jump.map(Value::from)),
+            ("jump", jump.map(|jump| if jump.contains(',') { jump.split(',').collect() } else { jump.into() })),
+            ("sudo", (self.sudo_password && !shared.sudo_password).then(|| "password".into())),
         ];
         pairs.into_iter().filter_map(|(key, value)| Some((key, value?)))
     }

@@ -42,7 +42,7 @@ fn import_errors_are_reported_in_the_new_file() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("new.toml");
     let ran = run(&["init", "--from", "ansible", "import/kubespray.yaml", "-f", path.to_str().unwrap()]);
-    assert!(ran.starts_with("exit 2\n") && ran.contains("`10.0.0.13` is an IP, not a name"), "{ran}");
+    assert!(ran.starts_with("exit 2\n") && ran.contains("name = \"Node_3\""), "{ran}");
     let text = fs::read_to_string(path).unwrap();
     let worker = r#"{ name = "node2", address = "10.0.0.12", role = "worker", ssh = { port = 2222 } },"#;
     assert!(text.contains(worker) && text.contains("# - node_labels was not imported\n"), "{text}");

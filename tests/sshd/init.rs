@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use serde_json::json;
+
 use crate::hostile::{Cluster, Machine, Ran};
 
 /// Machines with these host names, each with its own address. All accept the key of the first.
@@ -72,4 +74,18 @@ fn a_refused_login_names_the_option_for_the_key() {
     let address = format!("root@127.0.0.1:{}", cluster.servers()[0].port());
     let ran = cluster.run(&["init", "--accept-new-host-keys", &address]);
     assert!(ran.code == Some(4) && ran.stderr.contains("pass --key with a private key"), "{ran}");
+}
+
+#[test]
+fn values_of_other_tools_are_kept_when_roles_are_proposed() {
+    let cluster = machines(&["one"]);
+    let server = &cluster.servers()[0];
+    let node = json!({"name": "mine", "address": "127.0.0.1", "port": server.port().to_string(), "zone": "a", "node_ip": "10.9.0.1"});
+    fs::write(cluster.here().join("output.json"), json!({"nodes": {"value": [node]}}).to_string()).unwrap();
+    let key = server.key().display().to_string();
+    let ran = cluster.run(&["init", "--accept-new-host-keys", "--key", &key, "--from", "terraform", "output.json"]);
+    assert_eq!(ran.code, Some(0), "{ran}");
+    let text = fs::read_to_string(cluster.here().join("kbootstrap.toml")).unwrap();
+    let wanted = r#"name = "mine", address = "127.0.0.1", role = "control-plane", zone = "a", node-ip = "10.9.0.1""#;
+    assert!(text.contains(wanted), "{text}");
 }

@@ -6,6 +6,8 @@ use super::{RUNS_PODS, jump_host, note_rest, parse, take};
 use crate::inventory::new::{Login, NewInventory, NewMachine};
 use crate::model::invalid::Invalid;
 
+const CONTROLLERS: [&str; 3] = ["controller", "controller+worker", "single"];
+
 /// Reads the cluster's name and its hosts.
 pub fn read(text: &str) -> Result<NewInventory, Invalid> {
     let mut file = parse(text)?;
@@ -28,7 +30,8 @@ pub fn read(text: &str) -> Result<NewInventory, Invalid> {
         new.machines.push(NewMachine {
             name: take(&mut host, "hostname").unwrap_or_default(),
             address: take(&mut ssh, "address").unwrap_or_default(),
-            role: if role == "worker" { role } else { "control-plane".to_owned() },
+            // Other roles are reported in the new file.
+            role: if CONTROLLERS.contains(&role.as_str()) { "control-plane".to_owned() } else { role },
             zone: None,
             node_ip: take(&mut host, "privateAddress"),
             login: Login {
@@ -36,6 +39,7 @@ pub fn read(text: &str) -> Result<NewInventory, Invalid> {
                 port: take(&mut ssh, "port"),
                 key: take(&mut ssh, "keyPath"),
                 jump,
+                ..Login::default()
             },
         });
         note_rest(&mut new, "spec.hosts.ssh.", &ssh);

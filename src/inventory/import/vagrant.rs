@@ -10,6 +10,8 @@ pub fn read(text: &str) -> Result<NewInventory, Invalid> {
     for (keyword, values) in text.lines().map(split) {
         let Some(value) = values.into_iter().next() else { continue };
         match (keyword.as_str(), machines.last_mut()) {
+            // Vagrant's name for a VM without one.
+            ("host", _) if value == "default" => machines.push(NewMachine::default()),
             ("host", _) => machines.push(NewMachine { name: value, ..NewMachine::default() }),
             ("hostname", Some(vm)) => vm.address = value,
             ("user", Some(vm)) => vm.login.user = Some(value),

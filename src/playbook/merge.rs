@@ -124,6 +124,18 @@ impl File<'_, '_> {
             self.document.push(problem.hint("change it with [[patch]], or choose another id"));
             return;
         }
+        // All steps of these kinds would write the same file.
+        let same = self.playbook.steps.iter().find(|other| Some(other.kind.word()) == kind);
+        if let (Some(other), Some("sysctls" | "modules"), Some(word)) = (same, kind, &word) {
+            let problem = Problem::at(word.span(), format!("this step would overwrite the settings of `{}`", other.id));
+            self.document.push(problem.hint("use a `file` step for the settings, and a `script` step to apply them"));
+        }
+        let other_stage =
+            |named: &&At<Id>| self.playbook.step(named.value.as_str()).is_some_and(|other| other.stage != stage);
+        for named in [&place.0, &place.1].into_iter().flatten().filter(other_stage) {
+            let problem = Problem::at(named.span.clone(), format!("`{}` is in another stage", named.value));
+            self.document.push(problem.hint(format!("begin this step's id with `{}.`", named.value.stage())));
+        }
         let at = self.place(place, self.playbook.steps.len(), "step", Self::position);
         let (Some(kind), Some(title)) = (fields, title) else { return };
         let template = Template {

@@ -148,3 +148,14 @@ step = "os.hosts"
     .unwrap_err();
     insta::assert_snapshot!(error);
 }
+
+#[test]
+fn steps_that_would_not_do_what_they_say_are_refused() {
+    for (fields, why) in [
+        ("kind = 'modules'\nmodules = ['nfs']", "would overwrite the settings of `os.modules`"),
+        ("kind = 'directory'\npath = '/srv'\nafter = 'runtime.images'", "begin this step's id with `runtime.`"),
+    ] {
+        let problems = with(&format!("[[step]]\nid = 'os.mine'\ntitle = 'mine'\n{fields}")).unwrap_err();
+        assert!(problems.contains(why), "{problems}");
+    }
+}

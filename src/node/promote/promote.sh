@@ -5,5 +5,6 @@
 for kb_pair in $kb_pairs; do rm -f "/etc/kubernetes/pki/$kb_pair.crt" "/etc/kubernetes/pki/$kb_pair.key"; done
 kb_prepare_etcd
 kb_write "$KB_IN/kubeadm.yaml" 600 root:root printf %s "$kb_config"
-kb_kubeadm join --config "$KB_IN/kubeadm.yaml" --skip-phases=kubelet-start \
+# The next control plane only needs this one's etcd member. The health check waits for its API server.
+kb_kubeadm join --config "$KB_IN/kubeadm.yaml" --skip-phases=kubelet-start,wait-control-plane \
   --ignore-preflight-errors=FileAvailable--etc-kubernetes-kubelet.conf,Port-10250

@@ -16,6 +16,10 @@ pub const CNI_IMAGE: &str = "docker.io/flannel/flannel-cni-plugin:v1.5.1-flannel
 
 const NAME: &str = "kube-flannel";
 
+/// The plugin comes first, because the node is Ready as soon as it has the configuration.
+const INSTALL: &str =
+    "cp -f /flannel /opt/cni/bin/flannel; cp -f /etc/kube-flannel/cni-conf.json /etc/cni/net.d/10-flannel.conflist";
+
 /// flannel's image.
 pub fn image(spec: &ClusterSpec) -> String {
     image_of(REPOSITORY, VERSION, spec.network.flannel.as_ref())
@@ -95,22 +99,17 @@ fn pod(spec: &ClusterSpec) -> Value {
     ];
     environment.extend(api_environment(spec));
     json!({
-        "initContainers": [
-            {
-                "name": "install-cni-plugin",
-                "image": CNI_IMAGE,
-                "command": ["cp"],
-                "args": ["-f", "/flannel", "/opt/cni/bin/flannel"],
-                "volumeMounts": [mount("cni-plugin", "/opt/cni/bin")],
-            },
-            {
-                "name": "install-cni",
-                "image": image(spec),
-                "command": ["cp"],
-                "args": ["-f", "/etc/kube-flannel/cni-conf.json", "/etc/cni/net.d/10-flannel.conflist"],
-                "volumeMounts": [mount("cni", "/etc/cni/net.d"), read_only_mount("flannel-cfg", "/etc/kube-flannel")],
-            },
-        ],
+        // One container for both files: each one delays the node by more than a second.
+        "initContainers": [{
+            "name": "install-cni",
+            "image": CNI_IMAGE,
+            "command": ["/bin/sh", "-ec", INSTALL],
+            "volumeMounts": [
+                mount("cni-plugin", "/opt/cni/bin"),
+                mount("cni", "/etc/cni/net.d"),
+                read_only_mount("flannel-cfg", "/etc/kube-flannel"),
+            ],
+        }],
         // No probe: /healthz of flanneld returns 200 as long as the process is running, and it exits if it can't continue.
         "containers": [{
             "name": "kube-flannel",

@@ -12,3 +12,4 @@ kb_lists_fresh || kb_lists
 # Never removes packages: on a machine with Docker's own containerd, apt reports the conflict instead.
 kb_twice kb_apt install --no-install-recommends --no-remove --allow-downgrades --allow-change-held-packages $kb_packages
 if [ -n "$kb_hold" ]; then apt-mark hold $kb_hold > /dev/null; fi
+trap - EXIT

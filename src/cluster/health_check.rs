@@ -15,7 +15,7 @@ use crate::{
 /// The components that kubeadm runs as static pods on every control plane.
 const COMPONENTS: [&str; 4] = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "etcd"];
 
-/// Time limit for everything to come up. Images are already pulled: a first leader election and CoreDNS remain.
+/// Time limit for everything to come up. API servers, a first leader election and CoreDNS remain. Test pods have their own.
 const LIMIT_S: u32 = 300;
 
 /// After a change, test pods check DNS and connections, in every run until they succeed. Otherwise, the state that the API

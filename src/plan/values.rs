@@ -79,7 +79,6 @@ pub fn images(name: Name, spec: &ClusterSpec, node: &NodeSpec) -> Vec<String> {
         Name::AddonImages => spec.release.addon_images(&spec.image_repository),
         Name::Images => render::images::of(spec, node),
         Name::NetworkImages => render::network::images(spec),
-        Name::HealthCheckImage => vec![render::images::health_check(spec)],
         other => unreachable!("`{}` is not of shape {}", other.as_str(), "images"),
     };
     images.iter().map(ToString::to_string).collect()

@@ -73,7 +73,6 @@ names! {
     EndpointUnit, "endpoint-unit", Text, "The local proxy's systemd unit.";
     FirewallScript, "firewall-script", Text, "Opens the cluster's ports in the node's own firewall, and closes them.";
     FirewallUnit, "firewall-unit", Text, "The systemd unit that runs that script.";
-    HealthCheckImage, "health-check-image", Images, "The image for the health check's pods.";
     HostsLines, "hosts-lines", Lines, "/etc/hosts lines for the node's name and, with the local proxy, the endpoint's.";
     Images, "images", Images, "The images that kubeadm needs to start Kubernetes on the node.";
     KernelModules, "kernel-modules", Lines, "Kernel modules that the container runtime and the pod network need.";

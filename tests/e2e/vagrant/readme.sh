@@ -12,6 +12,10 @@ for path in /etc/libvirt /var/lib/libvirt /var/cache/libvirt /var/log/libvirt /r
   mkdir -p "$path" "$folder$path"
   mount --bind "$folder$path" "$path"
 done
+# libvirtd looks up its default user and group before it reads its settings.
+{ cat /etc/passwd && echo 'libvirt-qemu:x:64055:64055::/nonexistent:/usr/sbin/nologin'; } > "$folder/passwd"
+{ cat /etc/group && echo 'libvirt-qemu:x:64055:'; } > "$folder/group"
+for name in passwd group; do mount --bind "$folder/$name" "/etc/$name"; done
 # Everything runs as root. Without cgroups of its own, `lab down` also ends the VMs.
 cat > /etc/libvirt/qemu.conf << 'Q'
 user = "root"
@@ -38,6 +42,8 @@ mount -o loop "$folder/disk.img" "$folder/root"
 mkdir -m 700 "$folder/root/home/ubuntu/.ssh"
 cat /usr/share/rubygems-integration/all/gems/vagrant-2*/keys/vagrant.pub > "$folder/root/home/ubuntu/.ssh/authorized_keys"
 chown -R --reference "$folder/root/home/ubuntu" "$folder/root/home/ubuntu/.ssh"
+# Otherwise, all VMs would take their machine-id from there, and get the same DHCP lease.
+rm "$folder/root/var/lib/dbus/machine-id"
 ssh-keygen -A -f "$folder/root" > /dev/null
 (umask 077; echo 'network: {version: 2, ethernets: {eth0: {dhcp4: true}}}' > "$folder/root/etc/netplan/50-cloud-init.yaml")
 cp "$folder"/root/boot/vmlinuz-* "$folder/box/vmlinuz"

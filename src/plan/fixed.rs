@@ -254,8 +254,8 @@ fn of_node(input: &Input<'_>, node: &NodeSpec, terms: &Terms<'_>) -> Vec<Conflic
             format!("set `name = \"{known}\"`; to rename it: kbootstrap node remove {file} {known}, then node add")
         } else {
             format!(
-                "set `name = \"{known}\"` if it is that node; if it's a copy: rm /etc/machine-id; systemd-machine-id-setup; \
-                 then reboot"
+                "set `name = \"{known}\"` if it is that node; if it's a copy: rm -f /etc/machine-id /var/lib/dbus/machine-id; \
+                 systemd-machine-id-setup; then reboot"
             )
         };
         return vec![conflict("node.name", reason, hint)];

@@ -12,7 +12,7 @@ pub fn unique(context: &Context<'_>) -> Verdict {
         if !own.identity.machine_id.is_empty() && own.identity.machine_id == other.identity.machine_id {
             return op::refused(
                 format!("{name} has the same machine-id: one is a clone of the other"),
-                "on one of them, run: rm /etc/machine-id; systemd-machine-id-setup; reboot",
+                "on one of them, run: rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup; reboot",
             );
         }
         if let Some(mac) = macs(own, context).find(|mac| macs(other, context).any(|theirs| theirs == *mac)) {
@@ -29,7 +29,8 @@ pub fn unique(context: &Context<'_>) -> Verdict {
         return op::refused(
             format!("node {name} of the cluster has the same machine-id"),
             format!(
-                "if it is a clone, run: rm /etc/machine-id; systemd-machine-id-setup; if it is {name} itself, remove {name} first"
+                "if it is a clone, run: rm -f /etc/machine-id /var/lib/dbus/machine-id; systemd-machine-id-setup; if it is \
+                 {name} itself, remove {name} first"
             ),
         );
     }

@@ -105,6 +105,7 @@ maxPerCore = 0
 min = 0
 T
   fi
+  if grep -qE '^cp[0-9]+( [^ ]+){5}' "$STATE/nodes"; then cat "$LAB_DIR/node/vm-leases.toml" >> "$STATE/inventory.toml"; fi
   while read -r name address role zone _; do
     printf '\n[[node]]\nname = "%s"\naddress = "%s"\nrole = "%s"\nzone = "%s"\n' "$name" "$address" "$role" "$zone"
   done < "$STATE/nodes" >> "$STATE/inventory.toml"

@@ -16,7 +16,7 @@ use crate::{
 const COMPONENTS: [&str; 4] = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "etcd"];
 
 /// Time limit for everything to come up. API servers, a first leader election and CoreDNS remain. Test pods have their own.
-const LIMIT_S: u32 = 300;
+const LIMIT_S: u32 = 600;
 
 /// After a change, test pods check DNS and connections, in every run until they succeed. Otherwise, the state that the API
 /// reports is enough.

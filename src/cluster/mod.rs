@@ -11,7 +11,7 @@ pub use manifests::notices;
 use crate::model::{
     cluster::ClusterSpec,
     live::{Cluster, Live, ObjectRef},
-    op::ClusterOp,
+    op::{ClusterOp, Op},
     plan::Verdict,
     step::{Action, Step, StepKind},
     subset::Difference,
@@ -106,8 +106,12 @@ fn coredns(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
 /// Plans to spread CoreDNS over two nodes, for the reason `why`. If it's already spread, the op moves nothing.
 pub fn spread_coredns(why: &str) -> Verdict {
     let diff = vec![format!("~ CoreDNS: {why} -> one on each of two nodes")];
-    let op = op::cluster("cluster.coredns", "spread CoreDNS over two nodes", ClusterOp::SpreadCoredns, 120);
-    op::change(diff, vec![op])
+    op::change(diff, vec![spread_op()])
+}
+
+/// In a new cluster, this also waits for the first nodes and pods, which take minutes on slow machines.
+pub fn spread_op() -> Op {
+    op::cluster("cluster.coredns", "spread CoreDNS over two nodes", ClusterOp::SpreadCoredns, 600)
 }
 
 /// kubeadm's default. More replicas are the user's choice. Fewer are never right, not even while a node is down.
@@ -124,10 +128,7 @@ fn scale_coredns(live: &Live) -> Verdict {
     let diff = vec![format!("~ CoreDNS: {found} replicas -> {COREDNS_REPLICAS}")];
     let yaml = crate::render::documents(&[deployment]);
     let apply = ClusterOp::Apply { set: "CoreDNS's replicas".to_owned(), yaml };
-    let ops = vec![
-        op::cluster("cluster.apply", "scale CoreDNS", apply, 60),
-        op::cluster("cluster.coredns", "spread CoreDNS over two nodes", ClusterOp::SpreadCoredns, 120),
-    ];
+    let ops = vec![op::cluster("cluster.apply", "scale CoreDNS", apply, 60), spread_op()];
     op::change(diff, ops)
 }
 

@@ -7,7 +7,7 @@
 use ::kube::api::{Api, DeleteParams};
 use tokio::time::{Instant, timeout_at};
 
-use super::{ActionError, session::Session};
+use super::{ActionError, session::Session, waiting::Waiting};
 use crate::api::partial::Pod;
 use crate::api::watch::Watch;
 use crate::api::{KubeError, SYSTEM, view};
@@ -29,7 +29,11 @@ enum Verdict {
 }
 
 /// Spreads the replicas over two nodes, if there are two that can take them.
-pub(super) async fn spread(session: &Session, until: Instant) -> Result<Vec<String>, ActionError> {
+pub(super) async fn spread(
+    session: &Session,
+    until: Instant,
+    mut waiting: Waiting<'_>,
+) -> Result<Vec<String>, ActionError> {
     const WHAT: &str = "spread CoreDNS over two nodes";
     let mut live =
         session.call(|client| async move { view(&client, &[]).await }).await.map_err(ActionError::of(WHAT))?;
@@ -54,11 +58,15 @@ pub(super) async fn spread(session: &Session, until: Instant) -> Result<Vec<Stri
                 "the moved replica isn't on a node yet"
             }
         };
-        match timeout_at(until, watch.next(&mut live)).await {
+        waiting.still([waits.to_owned()]);
+        match timeout_at(until.min(waiting.next), watch.next(&mut live)).await {
             Ok(Ok(())) => {}
             // The watch restarts itself.
             Ok(Err(error)) => tracing::debug!(%error, "watching CoreDNS"),
-            Err(_) => return Err(ActionError::new(WHAT, waits)),
+            Err(_) if Instant::now() >= until => {
+                return Err(ActionError::new(WHAT, waits).hint("run the same command again to wait longer"));
+            }
+            Err(_) => {}
         }
     }
 }
@@ -71,7 +79,7 @@ fn verdict(live: &Live) -> Verdict {
         return Verdict::Alone("there is only one node");
     }
     if live.nodes.values().filter(|node| node.takes_system_pods()).count() < 2 {
-        return Verdict::Wait("fewer than two nodes can run it");
+        return Verdict::Wait("fewer than two nodes can run CoreDNS");
     }
     let pods: Vec<(&String, &PodSeen)> = live.coredns_pods.iter().filter(|(_, pod)| !pod.going).collect();
     let Some(nodes) = pods.iter().map(|(_, pod)| pod.node.as_deref()).collect::<Option<Vec<&str>>>() else {

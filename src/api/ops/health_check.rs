@@ -24,7 +24,7 @@ pub(super) async fn run(
     session: &Session,
     expected: Expected<'_>,
     image: Option<&str>,
-    until: Instant,
+    mut until: Instant,
     mut waiting: Waiting<'_>,
 ) -> Result<Vec<String>, ActionError> {
     const WHAT: &str = "confirm that the cluster is healthy";
@@ -38,7 +38,10 @@ pub(super) async fn run(
     let mut probed = None;
     if all.iter().all(can_probe) {
         if let Some(image) = image {
+            let began = Instant::now();
             probed = Some(probe::probe(session, expected.nodes, image).await);
+            // They have their own time limit.
+            until += began.elapsed();
         }
         if probed.as_ref().is_some_and(holds) {
             session.call(mark_tested).await.map_err(ActionError::of(WHAT))?;

@@ -160,7 +160,7 @@ impl Actions {
             ClusterOp::DeleteNode { node, machine_id } => {
                 leave::delete_node(&self.session, node, machine_id.as_deref()).await
             }
-            ClusterOp::SpreadCoredns => coredns::spread(&self.session, until).await,
+            ClusterOp::SpreadCoredns => coredns::spread(&self.session, until, waiting).await,
             ClusterOp::DeleteTokens => token::delete(&self.session).await,
             ClusterOp::RewriteSecrets => secrets::rewrite(&self.session, until).await,
             ClusterOp::HealthCheck { nodes, control_planes, members, probe } => {

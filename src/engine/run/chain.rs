@@ -214,7 +214,11 @@ impl<'a> Walk<'a> {
                 self.op_finished(item, op, began.elapsed().as_secs_f64());
                 Ok(())
             }
-            Err(error) => Err(End::Failed(self.failure(item, op, error.to_string(), error.details, error.hint))),
+            Err(error) => {
+                // The failure already says what the op does.
+                let cause = if error.what == op.what { error.cause } else { error.to_string() };
+                Err(End::Failed(self.failure(item, op, cause, error.details, error.hint)))
+            }
         }
     }
 

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{change, item, world::World};
 use crate::{
+    cluster,
     model::{
         op::ClusterOp,
         plan::{Chain, Notice, Owner, Plan, Verdict},
@@ -14,7 +15,6 @@ use crate::{
 };
 
 const RESTART_S: u32 = 1800;
-const SPREAD_S: u32 = 120;
 const COREDNS: &str = "Deployment kube-system/coredns";
 /// How many names a message lists.
 const NAMED: usize = 30;
@@ -63,7 +63,7 @@ fn verdict(world: &World<'_>, older: &[&TrustingPod], ca: &str) -> Verdict {
         vec![op::cluster("workloads.restart", "restart pods, as `kubectl rollout restart` does", call, RESTART_S)];
     if spreads {
         // Wherever its replicas are now, the restart may put both on one node.
-        ops.push(op::cluster("cluster.coredns", "spread CoreDNS over two nodes", ClusterOp::SpreadCoredns, SPREAD_S));
+        ops.push(cluster::spread_op());
     }
     change(diff, ops, Some("pods restart, following their workloads' own update strategies"))
 }

@@ -121,7 +121,7 @@ fn alone(node: &NodeName, kubernetes: &Kubernetes, sights: &[Sight<'_>], answer:
     match kubernetes.etcd.as_ref().map(|etcd| etcd.kubeadm_config) {
         Some(Some(false)) => half("kubeadm init didn't finish: etcd has no ConfigMap kubeadm-config"),
         // An etcd member that runs as a service has data even before `kubeadm init`.
-        _ if !kubernetes.etcd_data && !kubernetes.etcd_service => {
+        _ if (!kubernetes.etcd_data || kubernetes.etcd_blank) && !kubernetes.etcd_service => {
             half("kubeadm init started, but etcd never stored anything")
         }
         _ => unknown(format!("{node} has cluster state, but the cluster doesn't answer{}", because(answer))),
@@ -155,6 +155,8 @@ mod tests {
         Bare,
         /// Certificates and manifests, empty etcd.
         Begun,
+        /// etcd has only created its log.
+        Blank,
         /// etcd has data but doesn't answer.
         Stored,
         /// etcd runs as a service, has data, but doesn't answer.
@@ -174,6 +176,7 @@ mod tests {
         match is {
             Is::Silent | Is::Bare => Kubernetes::default(),
             Is::Begun => state,
+            Is::Blank => Kubernetes { etcd_data: true, etcd_blank: true, ..state },
             Is::Stored => Kubernetes { etcd_data: true, ..state },
             Is::Served => Kubernetes { etcd_service: true, ..state },
             Is::Asked(kubeadm_config) => {
@@ -218,7 +221,7 @@ mod tests {
         Answer::Failed("refused".into())
     }
 
-    use Is::{Asked, Bare, Begun, Joined, Served, Silent, Stored};
+    use Is::{Asked, Bare, Begun, Blank, Joined, Served, Silent, Stored};
 
     #[test]
     fn absent_only_if_all_control_planes_agree() {
@@ -244,6 +247,8 @@ mod tests {
         assert_eq!(verdict([Stored, Bare, Bare], Bare, answered(false, &[], false)), "h");
         assert_eq!(verdict([Asked(Some(false)), Bare, Bare], Bare, failed()), "h");
         assert_eq!(verdict([Begun, Bare, Bare], Bare, failed()), "h");
+        assert_eq!(verdict([Blank, Bare, Bare], Bare, failed()), "h");
+        assert_ne!(verdict([Blank, Bare, Bare], Joined, failed()), "h");
         assert_eq!(verdict([Begun, Bare, Bare], Bare, Answer::NotAsked), "h");
         assert_eq!(verdict([Bare, Begun, Bare], Bare, Answer::NotAsked), "cp2");
     }

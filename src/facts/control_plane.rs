@@ -31,7 +31,25 @@ pub fn command() -> String {
     let member = EtcdLayout::local_url() + "/v3";
     let key = STANDARD.encode(KUBEADM_CONFIG);
     shell::function("kb_find_credentials", &EtcdLayout::credentials())
-        + &shell::file(include_str!("control_plane/ask.sh"), &[("kb_member", &member), ("kb_config_key", &key)])
+        + &blank_check()
+        + &shell::file(
+            include_str!("control_plane/ask.sh"),
+            &[("kb_member", &member), ("kb_config_key", &key), ("kb_blank", &BLANK)],
+        )
+}
+
+/// A line before the answers.
+const BLANK: &str = "etcd is blank";
+
+/// The shell function `kb_etcd_is_blank`.
+pub fn blank_check() -> String {
+    let data = EtcdLayout::Stacked.data_folder();
+    shell::file(include_str!("control_plane/blank.sh"), &[("kb_stacked_data", &data)]) + "\n"
+}
+
+/// Whether etcd's data folder shows that it never stored a cluster.
+pub fn is_blank(section: Option<&Section<'_>>) -> bool {
+    section.is_some_and(|section| section.out.starts_with(BLANK.as_bytes()))
 }
 
 /// Components with their own health ports, which listen on loopback unless the inventory changes that.
@@ -57,7 +75,7 @@ fn answers(section: &Section<'_>) -> Vec<(String, u16)> {
     let text = String::from_utf8_lossy(section.out);
     let mut answers = Vec::new();
     let mut body = String::new();
-    for line in text.lines() {
+    for line in text.lines().filter(|line| *line != BLANK) {
         match line.strip_prefix('#').and_then(|code| code.parse::<u16>().ok()) {
             Some(code) => answers.push((std::mem::take(&mut body), code)),
             None => body.push_str(line),

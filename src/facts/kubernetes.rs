@@ -41,6 +41,7 @@ pub fn parse(texts: &Texts, listing: &Listing) -> Result<Kubernetes, FactError> 
         etcd_service: has_member(listing, EtcdLayout::Service),
         etcd_taken: listing.has(EtcdLayout::KEPT_MANIFEST),
         restoring: listing.has(&format!("{RESTORE}/etcd.db")),
+        etcd_blank: false,
         etcd: None,
         readyz: None,
         encryption: None,

@@ -42,6 +42,7 @@ pub fn parse(stdout: &[u8], nonce: &str, ask: &Ask) -> Result<Answer, FactError>
     let units = units::parse(sections.get(units::NAME), names(&ask.units))?;
     let reading = clock::parse(sections.need(clock::NAME)?)?;
     let (etcd, readyz) = control_plane::parse(sections.get(control_plane::NAME));
+    let etcd_blank = control_plane::is_blank(sections.get(control_plane::NAME));
     let facts = Facts {
         os: os::parse(&texts, sections.need(os::NAME)?)?,
         identity: identity::parse(&texts)?,
@@ -53,6 +54,7 @@ pub fn parse(stdout: &[u8], nonce: &str, ask: &Ask) -> Result<Answer, FactError>
         firewall: firewall::parse(&texts, sections.need(firewall::NAME)?)?,
         kubernetes: Kubernetes {
             etcd,
+            etcd_blank,
             readyz,
             encryption: encryption::parse(sections.get(encryption::NAME))?,
             ..kubernetes::parse(&texts, &listing)?

@@ -163,6 +163,9 @@ pub struct Kubernetes {
     pub shared_pki: Vec<String>,
     /// Whether `/var/lib/etcd/member` exists.
     pub etcd_data: bool,
+    /// Whether that folder shows that etcd never stored a cluster.
+    #[serde(skip)]
+    pub etcd_blank: bool,
     /// Whether there is data of etcd as a service.
     pub etcd_service: bool,
     /// Whether a conversion of etcd to a service is unfinished on this machine

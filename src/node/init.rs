@@ -2,6 +2,7 @@
 
 use super::{etcd_client, kubeadm, kubelet_certificate, policies, restore};
 use crate::{
+    facts::control_plane,
     model::{
         etcd::EtcdLayout,
         live::{Cluster, Live},
@@ -116,7 +117,7 @@ fn check_unfinished(context: &Context<'_>) -> String {
         include_str!("init/check_unfinished.sh"),
         &[("kb_etcd_data", &etcd.data_folder()), ("kb_server", &format!("https://{server}"))],
     );
-    asking(etcd) + &check
+    asking(etcd) + &control_plane::blank_check() + &check
 }
 
 /// The late phases of `kubeadm init`, for what a running cluster lacks. Each of them can be repeated.
@@ -243,7 +244,20 @@ mod tests {
         assert!(!run("echo 'Error from server (Forbidden)' >&2; exit 1", down), "forbidden is no answer");
         assert!(run("echo 'Error from server (NotFound): configmaps' >&2; exit 1", down));
         assert!(run(silent, r#"echo '{"header":{}}'"#));
-        std::fs::remove_dir(root.join("etcd/member")).unwrap();
+        let member = root.join("etcd/member");
+        let log = |written: usize| {
+            std::fs::create_dir_all(member.join("wal")).unwrap();
+            let bytes = [vec![1; written], vec![0; 2 << 20]].concat();
+            std::fs::write(member.join("wal/0000000000000000-0000000000000000.wal"), bytes).unwrap();
+        };
+        log(5000);
+        assert!(!run(silent, down), "etcd has written entries");
+        log(100);
+        assert!(run(silent, down), "etcd has only created its log");
+        std::fs::create_dir(member.join("snap")).unwrap();
+        std::fs::write(member.join("snap/1-1.snap"), "").unwrap();
+        assert!(!run(silent, down), "etcd was restored");
+        std::fs::remove_dir_all(member).unwrap();
         assert!(run(silent, down), "etcd never wrote anything");
     }
 }

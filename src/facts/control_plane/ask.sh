@@ -6,6 +6,7 @@
 # -q ignores root's .curlrc, and --noproxy any proxy in root's environment. -k is only used for the API server, which
 # gets no secrets and whose answer isn't trusted.
 kb_find_credentials || :
+if kb_etcd_is_blank; then echo "$kb_blank"; fi
 kb_status='\n#%{http_code}\n'
 curl -q -s --noproxy '*' --max-time 2 -w "$kb_status" \
   --cacert "$kb_etcd_ca" --cert "$kb_etcd_crt" --key "$kb_etcd_key" \

@@ -2,6 +2,7 @@
 # doesn't exist. No answer proves nothing.
 kb_unfinished() {
   if [ ! -e "$kb_etcd_data/member" ]; then return 0; fi
+  if [ "$kb_etcd_data" = "$kb_stacked_data" ] && kb_etcd_is_blank; then return 0; fi
   for kb_conf in /etc/kubernetes/super-admin.conf /etc/kubernetes/admin.conf; do
     if [ ! -s "$kb_conf" ]; then continue; fi
     kb_answer=$(kubectl --kubeconfig "$kb_conf" --server "$kb_server" --request-timeout=5s \

@@ -47,6 +47,7 @@ fn login(name: &dyn Display, host: &Host, ssh: &SshSettings, accept_new_host_key
         default_files,
         agent: ssh.agent.clone(),
         known_hosts: ssh.known_hosts.clone(),
+        host_key_alias: ssh.host_key_alias.as_ref().map(ToString::to_string),
         accept_new_host_keys,
         timeouts: SshTimeouts { connect: limit, handshake: limit, auth: limit },
         jump: jump.map(Box::new),

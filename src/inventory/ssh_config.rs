@@ -10,7 +10,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use crate::model::access::UserName;
+use crate::model::access::{HostKeyAlias, UserName};
 use crate::model::invalid::Invalid;
 use crate::model::jump::JumpHost;
 use crate::model::name::Host;
@@ -43,6 +43,7 @@ type Value<T> = Option<Result<T, Invalid>>;
 pub struct Said {
     /// `HostName`: the address to connect to.
     pub host: Value<Host>,
+    pub host_key_alias: Value<HostKeyAlias>,
     pub user: Value<UserName>,
     pub port: Value<u16>,
     /// `ProxyJump`; an empty list for `none`.
@@ -178,10 +179,8 @@ impl SshConfig {
             "hostname" => {
                 said.host.get_or_insert_with(|| parse(at, &value.replace("%h", name).to_ascii_lowercase()));
             }
-            "hostkeyalias" if self.skipped.borrow_mut().insert(at.clone()) => {
-                tracing::warn!(
-                    "{at}: kbootstrap ignores `HostKeyAlias`, and looks up the key of {name} by its address"
-                );
+            "hostkeyalias" => {
+                said.host_key_alias.get_or_insert_with(|| parse(at, &value.to_ascii_lowercase()));
             }
             "user" => {
                 said.user.get_or_insert_with(|| parse(at, value));

@@ -26,6 +26,9 @@ pub struct SshSettings {
     /// Files with known host keys; newly accepted keys are added to the first. Default `~/.ssh/known_hosts` and
     /// `/etc/ssh/ssh_known_hosts`; empty only if there is no home folder.
     pub known_hosts: Vec<PathBuf>,
+    /// The host's name in those files, instead of its address. Only `~/.ssh/config` can set it. Default none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub host_key_alias: Option<HostKeyAlias>,
     /// How to become root after login. Default: not needed for `root`, passwordless `sudo` for other users.
     pub sudo: SudoMode,
     /// Timeout for connecting, the handshake and authentication, each. Default 10 s.
@@ -52,6 +55,7 @@ impl Default for SshSettings {
             only_keys: false,
             agent: Agent::Environment,
             known_hosts: Vec::new(),
+            host_key_alias: None,
             sudo: SudoMode::None,
             timeout: Timeout::secs(10),
             jump: None,
@@ -94,6 +98,22 @@ impl UserName {
             return Ok(());
         }
         Err(Invalid::new(format!("`{}` is not a valid user name", text.escape_debug())))
+    }
+}
+
+/// A host's name in known_hosts files. It isn't a pattern, so a key that is recorded under it counts for no other host.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct HostKeyAlias(String);
+checked_text!(HostKeyAlias);
+
+impl HostKeyAlias {
+    fn check(text: &str) -> Result<(), Invalid> {
+        let fits = |c: char| c.is_ascii_alphanumeric() || "-_.:[]".contains(c);
+        if text.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '[') && text.chars().all(fits) {
+            return Ok(());
+        }
+        let why = format!("`{}` can't be used as a `HostKeyAlias`", text.escape_debug());
+        Err(Invalid::new(why).hint("use a name with letters, digits, `-`, `_` and `.` there"))
     }
 }
 

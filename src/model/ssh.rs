@@ -36,6 +36,8 @@ pub struct SshTarget {
     pub known_hosts: Vec<PathBuf>,
     /// Host keys that count instead of those in the files, which can still revoke them. Default none.
     pub host_keys: Vec<HostKey>,
+    /// The name of the host in those files and in its certificate, instead of its address and port. Default none.
+    pub host_key_alias: Option<String>,
     /// Whether to accept and record the keys of unknown hosts. Default: no. Changed keys are never accepted.
     pub accept_new_host_keys: bool,
     /// How to become root after login. Default [`Sudo::Root`].
@@ -62,6 +64,7 @@ impl SshTarget {
             default_files: Vec::new(),
             known_hosts: Vec::new(),
             host_keys: Vec::new(),
+            host_key_alias: None,
             accept_new_host_keys: false,
             sudo: Sudo::Root,
             timeouts: SshTimeouts::default(),
@@ -89,11 +92,12 @@ impl SshTarget {
         format!("{before}{}@{}", self.user, self.address())
     }
 
-    /// Host and port as written in known_hosts: the bare host for port 22, otherwise `[host]:port`.
+    /// The host as written in known_hosts: its alias, or the bare host for port 22, otherwise `[host]:port`.
     pub fn known_as(&self) -> String {
-        match self.port {
-            22 => self.host.clone(),
-            port => format!("[{}]:{port}", self.host),
+        match (&self.host_key_alias, self.port) {
+            (Some(alias), _) => alias.clone(),
+            (None, 22) => self.host.clone(),
+            (None, port) => format!("[{}]:{port}", self.host),
         }
     }
 }
@@ -170,6 +174,8 @@ mod tests {
         assert_eq!(target.known_as(), "10.0.0.1");
         target.port = 2222;
         assert_eq!(target.known_as(), "[10.0.0.1]:2222");
+        target.host_key_alias = Some("compute.1".into());
+        assert_eq!(target.known_as(), "compute.1");
     }
 
     #[test]

@@ -177,7 +177,7 @@ pub enum Cause {
         /// The command that prints the host's keys in known_hosts format.
         keyscan: Box<str>,
     },
-    /// A known_hosts file marks this key as revoked.
+    /// A known_hosts file marks this key, or the CA of its certificate, as revoked.
     #[error("host key {fingerprint} ({algorithm}) of {host} is marked as revoked at {known_at}")]
     HostKeyRevoked {
         /// The host as written in known_hosts.
@@ -289,9 +289,9 @@ impl Cause {
                 };
                 format!("if the machine was reinstalled, {update}; if not, someone may be intercepting the connection")
             }
-            Self::HostKeyRevoked { .. } => {
-                String::from("create new host keys on the machine (remove the old ones and run ssh-keygen -A)")
-            }
+            Self::HostKeyRevoked { .. } => String::from(
+                "if that is the machine's key, remove its host keys and run ssh-keygen -A; if it's a CA's, sign them with another CA",
+            ),
             Self::Auth { cut_off: true, .. } => String::from(
                 "the server allows only a few attempts: set `key` to the right key file, which is then tried first. For a key \
                  in ssh-agent, its .pub file is enough",

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use kbootstrap::model::ssh::SshTarget;
 use kbootstrap::transport::Cause;
 
 use crate::server::{Server, connect, keygen, refused, stdout_of};
@@ -148,4 +149,15 @@ async fn recorded_key_type_is_preferred() {
             panic!("{kind}: {error}");
         }
     }
+}
+
+#[tokio::test]
+async fn an_alias_replaces_address_and_port() {
+    let server = Server::start();
+    let target = SshTarget { host_key_alias: Some("compute.1".into()), ..server.target() };
+    let error = refused(&target).await;
+    let Cause::HostKeyUnknown { keyscan, .. } = error.cause() else { panic!("{error:?}") };
+    let scanned = Command::new("sh").args(["-c", keyscan]).output().unwrap().stdout;
+    fs::write(&target.known_hosts[0], scanned).unwrap();
+    assert!(connect(&target).await.is_ok());
 }

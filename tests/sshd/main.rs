@@ -12,6 +12,7 @@ mod bulk;
 mod confirm;
 mod exec;
 mod faults;
+mod host_certificates;
 mod host_keys;
 mod hostile_text;
 mod init;

@@ -51,6 +51,7 @@ impl Logins<'_> {
             only_keys: said.only_keys.unwrap_or(default.only_keys),
             agent,
             known_hosts: Vec::new(),
+            host_key_alias: self.sound(span, said.host_key_alias),
             sudo: given.sudo.map_or(sudo, |mode| mode.value),
             timeout: given.timeout.map_or(default.timeout, |timeout| timeout.value),
             jump: None,
@@ -90,6 +91,7 @@ impl Logins<'_> {
                 only_keys: said.only_keys.unwrap_or(node.only_keys),
                 // The inventory's `agent = false` counts for all machines.
                 agent: said.agent.filter(|_| node.agent != Agent::Off).unwrap_or_else(|| node.agent.clone()),
+                host_key_alias: self.sound(span, said.host_key_alias),
                 sudo: SudoMode::None,
                 jump: before,
                 ..node.clone()
@@ -121,8 +123,9 @@ impl Logins<'_> {
 
 /// Replaces the tokens of ssh_config(5) that depend on the connection.
 fn expand(paths: Vec<PathBuf>, name: &Host, host: &Host, ssh: &SshSettings) -> Vec<PathBuf> {
+    let alias = ssh.host_key_alias.as_ref().map_or_else(|| name.to_string(), ToString::to_string);
     let tokens: [(&str, &dyn ToString); 5] =
-        [("%h", host), ("%k", name), ("%n", name), ("%p", &ssh.port), ("%r", &ssh.user)];
+        [("%h", host), ("%k", &alias), ("%n", name), ("%p", &ssh.port), ("%r", &ssh.user)];
     let part = |part: &str| {
         tokens.iter().fold(part.to_owned(), |text, (token, value)| text.replace(token, &value.to_string()))
     };
@@ -238,5 +241,17 @@ mod tests {
         assert!(why.contains("config:1: kbootstrap doesn't run the `ProxyCommand` for cp1"), "{why}");
         assert!(why.contains("address = \"cp1\""), "{why}");
         assert_eq!(route(config, "jump = []", ""), "root@cp1:22");
+    }
+
+    #[test]
+    fn a_host_key_alias_belongs_to_one_host() {
+        let ssh =
+            login("Host cp1\nHostKeyAlias Compute.1\nUserKnownHostsFile /%k\nProxyJump bastion", "", "").unwrap().1;
+        assert_eq!((ssh.host_key_alias.unwrap().as_str(), &ssh.known_hosts[0]), ("compute.1", &"/compute.1".into()));
+        assert_eq!(ssh.jump.unwrap().ssh.host_key_alias, None);
+        for alias in ["*", "a,b", "@revoked", "../x"] {
+            let why = login(&format!("HostKeyAlias {alias}"), "", "").unwrap_err();
+            assert!(why.contains("can't be used as a `HostKeyAlias`"), "{why}");
+        }
     }
 }

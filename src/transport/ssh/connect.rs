@@ -112,6 +112,7 @@ fn config(target: &SshTarget, verifier: &Verifier) -> client::Config {
         window_size: WINDOW,
         preferred: Preferred {
             key: Cow::Owned(verifier.algorithms()),
+            host_key_certificates: Cow::Owned(verifier.certificate_algorithms()),
             compression: Cow::Borrowed(&[compression::NONE]),
             ..Preferred::DEFAULT
         },

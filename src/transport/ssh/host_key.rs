@@ -1,19 +1,23 @@
 //! Verifies the host key.
 
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
-use russh::keys::{Algorithm, EcdsaCurve, HashAlg, PublicKey, PublicKeyOrCertificate};
+use russh::keys::{Algorithm, Certificate, EcdsaCurve, HashAlg, PublicKey, PublicKeyOrCertificate};
 
 use crate::model::ssh::SshTarget;
 use crate::transport::Cause;
 
 use super::known_hosts::{Record, Verdict};
-use super::record;
+use super::{host_certificate, record};
 
 /// Checks one host's key against the inventory and the known_hosts files of its target.
 #[derive(Debug)]
 pub(super) struct Verifier {
+    /// The host as written in known_hosts.
     host: String,
+    /// The host as written in its certificate.
+    principal: String,
     record: Record,
     /// Where to record unknown keys; `None` to refuse them.
     accept_into: Option<PathBuf>,
@@ -37,7 +41,8 @@ impl Verifier {
             tracing::warn!(host, "{note}");
         }
         let accept_into = target.known_hosts.first().filter(|_| target.accept_new_host_keys).cloned();
-        Ok(Self { host, record, accept_into, keyscan: keyscan(target).into() })
+        let principal = target.host_key_alias.clone().unwrap_or_else(|| target.host.clone());
+        Ok(Self { host, principal, record, accept_into, keyscan: keyscan(target).into() })
     }
 
     /// Host key algorithms to offer, with the types of recorded keys first, so that the server uses such a key if it has one.
@@ -53,20 +58,35 @@ impl Verifier {
             Algorithm::Rsa { hash: Some(HashAlg::Sha512) },
             Algorithm::Rsa { hash: Some(HashAlg::Sha256) },
         ];
-        let is_recorded = |algorithm: &Algorithm| {
-            let key_type = if algorithm.clone().is_rsa() { "ssh-rsa" } else { algorithm.as_str() };
-            self.record.algorithms().any(|recorded| recorded == key_type)
-        };
-        all.sort_by_key(|algorithm| !is_recorded(algorithm));
+        all.sort_by_key(|algorithm| !self.is_recorded(algorithm));
         all
     }
 
-    /// Accepts or refuses the key of the host.
+    /// The algorithms for which to ask for a certificate; none if no CA is trusted for the host.
+    ///
+    /// If the host has recorded keys, only their types: with another CA's certificate for a key of a different type, a known host
+    /// would look changed.
+    pub(super) fn certificate_algorithms(&self) -> Vec<Algorithm> {
+        let is_new = self.record.algorithms().next().is_none();
+        let mut all = if self.record.cas().is_empty() { Vec::new() } else { self.algorithms() };
+        all.retain(|algorithm| is_new || self.is_recorded(algorithm));
+        all
+    }
+
+    fn is_recorded(&self, algorithm: &Algorithm) -> bool {
+        let key_type = if algorithm.clone().is_rsa() { "ssh-rsa" } else { algorithm.as_str() };
+        self.record.algorithms().any(|recorded| recorded == key_type)
+    }
+
+    /// Accepts or refuses the key of the host. As for `ssh`, a key with an invalid certificate counts like one without any.
     pub(super) async fn verify(&self, offered: &PublicKeyOrCertificate) -> Result<(), Cause> {
-        // We never offer certificate algorithms to the server, so this is the key itself.
         let key = offered.public_key();
-        let blob = key.to_bytes().map_err(|error| Cause::Handshake { message: error.to_string() })?;
-        match (self.record.judge(&blob), &self.accept_into) {
+        let blob = blob_of(&key)?;
+        let mut verdict = self.record.judge(&blob);
+        if let Some(certificate) = offered.certificate() {
+            verdict = self.with_certificate(verdict, certificate)?;
+        }
+        match (verdict, &self.accept_into) {
             (Verdict::Unknown, Some(path)) => {
                 let (path, host, line) = (path.clone(), self.host.clone(), blob.clone());
                 let algorithm = key.algorithm().as_str().to_owned();
@@ -78,6 +98,25 @@ impl Verifier {
             }
             (verdict, _) => self.refuse_unless_known(verdict, &key),
         }
+    }
+
+    /// What a certificate changes about the verdict on its key.
+    fn with_certificate(&self, verdict: Verdict, certificate: &Certificate) -> Result<Verdict, Cause> {
+        let ca = blob_of(&certificate.signature_key().clone().into())?;
+        if let Some(at) = self.record.revoked_at(&ca) {
+            return Ok(Verdict::Revoked(at.to_owned()));
+        }
+        if matches!(verdict, Verdict::Known | Verdict::Revoked(_)) {
+            return Ok(verdict);
+        }
+        let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
+        let checked = match self.record.cas().iter().any(|trusted| trusted.blob == ca) {
+            true => host_certificate::check(certificate, &self.principal, now),
+            false => Err("is from a CA that known_hosts doesn't have for it".to_owned()),
+        };
+        let Err(why) = checked else { return Ok(Verdict::Known) };
+        tracing::warn!("the SSH certificate of {} {why}", self.host);
+        Ok(verdict)
     }
 
     fn refuse_unless_known(&self, verdict: Verdict, key: &PublicKey) -> Result<(), Cause> {
@@ -94,14 +133,17 @@ impl Verifier {
     }
 }
 
+fn blob_of(key: &PublicKey) -> Result<Vec<u8>, Cause> {
+    key.to_bytes().map_err(|error| Cause::Handshake { message: error.to_string() })
+}
+
 /// `ssh-keyscan` can't use a jump host, so it must run there.
 fn keyscan(target: &SshTarget) -> String {
     let port = if target.port == 22 { String::new() } else { format!("-p {} ", target.port) };
     let scan = format!("ssh-keyscan {port}{}", target.host);
-    match &target.jump {
-        Some(jump) => format!("ssh {} {scan}", jump.arguments()),
-        None => scan,
-    }
+    let jump = target.jump.as_ref().map(|jump| format!("ssh {} ", jump.arguments())).unwrap_or_default();
+    let rename = target.host_key_alias.as_ref().map(|alias| format!(" | sed -E 's/^[^# ]+/{alias}/'"));
+    format!("{jump}{scan}{}", rename.unwrap_or_default())
 }
 
 fn unusable(path: &Path, error: &std::io::Error) -> Cause {

@@ -27,6 +27,8 @@ pub(super) struct Record {
     /// Whether the keys are from the inventory. Then files can only revoke keys, not add any.
     pinned: bool,
     keys: Vec<Entry>,
+    /// Keys that may sign a certificate for the host.
+    cas: Vec<HostKey>,
     revoked: Vec<Entry>,
     /// Entries for the host that can't be used.
     pub(super) notes: Vec<String>,
@@ -49,20 +51,21 @@ impl Record {
     /// Adds a file's entries for `host`, which must be in known_hosts format: bare for port 22, otherwise `[host]:port`.
     pub(super) fn read(&mut self, host: &str, path: &Path, text: &[u8]) {
         let host = host.to_ascii_lowercase();
+        let without_port = host.strip_prefix('[').and_then(|host| host.split_once("]:")).map(|(host, _)| host);
         for (index, line) in text.split(|b| *b == b'\n').enumerate() {
             let at = || format!("{}:{}", path.display(), index + 1);
             let Some(line) = Line::split(line) else { continue };
-            if !is_meant(line.hosts, &host) {
+            // As for `ssh`, a CA for `*.example.com` counts on every port. So a revocation must too.
+            let names = [Some(host.as_str()), line.marker.and(without_port)];
+            if !names.into_iter().flatten().any(|name| is_meant(line.hosts, name)) {
                 continue;
             }
             match (line.marker, HostKey::decode(line.algorithm, line.key)) {
                 (_, Err(why)) => self.notes.push(format!("{}: {why}; skipped", at())),
-                (None, Ok(_)) if self.pinned => {}
+                (None | Some(b"@cert-authority"), Ok(_)) if self.pinned => {}
                 (None, Ok(key)) => self.keys.push(Entry { at: at(), key }),
                 (Some(b"@revoked"), Ok(key)) => self.revoked.push(Entry { at: at(), key }),
-                (Some(b"@cert-authority"), Ok(_)) => self
-                    .notes
-                    .push(format!("{}: host certificates are not supported, so this @cert-authority is ignored", at())),
+                (Some(b"@cert-authority"), Ok(key)) => self.cas.push(key),
                 (Some(marker), Ok(_)) => {
                     self.notes.push(format!("{}: unknown marker {}; skipped", at(), marker.escape_ascii()));
                 }
@@ -72,14 +75,24 @@ impl Record {
 
     /// Looks up a key in its binary form.
     pub(super) fn judge(&self, blob: &[u8]) -> Verdict {
-        if let Some(entry) = self.revoked.iter().find(|entry| entry.key.blob == blob) {
-            return Verdict::Revoked(entry.at.clone());
+        if let Some(at) = self.revoked_at(blob) {
+            return Verdict::Revoked(at.to_owned());
         }
         match self.keys.first() {
             _ if self.keys.iter().any(|entry| entry.key.blob == blob) => Verdict::Known,
             Some(other) => Verdict::Changed(other.at.clone()),
             None => Verdict::Unknown,
         }
+    }
+
+    /// The `file:line` that revokes a key, of a host or of a CA.
+    pub(super) fn revoked_at(&self, blob: &[u8]) -> Option<&str> {
+        self.revoked.iter().find(|entry| entry.key.blob == blob).map(|entry| entry.at.as_str())
+    }
+
+    /// The keys that may sign a certificate for the host, unless they are revoked.
+    pub(super) fn cas(&self) -> &[HostKey] {
+        &self.cas
     }
 
     /// Types of the recorded keys, such as `ssh-ed25519`, in file order.

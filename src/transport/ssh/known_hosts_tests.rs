@@ -93,10 +93,18 @@ fn lines_in_any_encoding_count() {
 }
 
 #[test]
-fn cert_authority_lines_are_ignored_with_a_note() {
+fn a_ca_is_not_a_host_key() {
     let record = record("cp1", &format!("@cert-authority * {}", key(1)));
-    assert_eq!(record.judge(&blob("ssh-ed25519", 1)), Verdict::Unknown);
-    assert!(record.notes[0].starts_with("kh:1: host certificates are not supported"), "{:?}", record.notes);
+    assert_eq!((record.judge(&blob("ssh-ed25519", 1)), record.cas().len()), (Verdict::Unknown, 1));
+}
+
+#[test]
+fn only_lines_with_a_marker_count_on_every_port() {
+    let host = "[cp1.example]:2222";
+    assert_eq!(record(host, &format!("@cert-authority *.example {}", key(1))).cas().len(), 1);
+    assert_eq!(judge(host, &format!("@revoked *.example {}", key(1))), Verdict::Revoked(line(1)));
+    assert_eq!(judge(host, &format!("*.example {}", key(1))), Verdict::Unknown);
+    assert_eq!(record(host, &format!("@cert-authority *.other {}", key(1))).cas(), []);
 }
 
 #[test]

@@ -9,6 +9,7 @@ mod connect;
 mod connection;
 mod exec;
 mod handler;
+mod host_certificate;
 mod host_key;
 mod jump;
 mod key_file;

@@ -1,0 +1,121 @@
+//! A host is known if a CA from known_hosts has signed its key.
+
+use std::fs;
+use std::process::Command;
+
+use kbootstrap::model::ssh::SshTarget;
+use kbootstrap::transport::Cause;
+use tempfile::TempDir;
+
+use crate::server::{Server, connect, keygen, refused};
+
+/// Options of ssh-keygen for a certificate that is right.
+const VALID: &str = "-h -n other,127.0.0.1";
+
+/// A server with the key `signed` and its certificate from the key `ca`, beside its usual key.
+struct Signed {
+    server: Server,
+    folder: TempDir,
+}
+
+impl Signed {
+    fn start(key_type: &str, options: &str) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let at = |name: &str| folder.path().join(name);
+        for name in ["ca", "signed", "other"] {
+            keygen(&at(name), key_type);
+        }
+        let mut sign = Command::new("ssh-keygen");
+        sign.args(["-q", "-I", "test", "-s", "ca"]).args(options.split(' ')).arg("signed.pub");
+        assert!(sign.current_dir(&folder).status().unwrap().success());
+        let lines = format!("HostKey {0}\nHostCertificate {0}-cert.pub", at("signed").display());
+        Self { server: Server::start_with(&lines), folder }
+    }
+
+    fn public(&self, name: &str) -> String {
+        fs::read_to_string(self.folder.path().join(format!("{name}.pub"))).unwrap()
+    }
+
+    /// A target with these lines in known_hosts, each with the name of a key.
+    fn knowing(&self, lines: &[(&str, &str)]) -> SshTarget {
+        let target = self.server.target();
+        let text: String = lines.iter().map(|(hosts, key)| format!("{hosts} {}", self.public(key))).collect();
+        fs::write(&target.known_hosts[0], text).unwrap();
+        target
+    }
+}
+
+const CA: (&str, &str) = ("@cert-authority 127.0.0.*", "ca");
+
+async fn assert_unknown(target: &SshTarget, case: &str) {
+    let error = refused(target).await;
+    assert!(matches!(error.cause(), Cause::HostKeyUnknown { .. }), "{case}: {error:?}");
+}
+
+#[tokio::test]
+async fn a_valid_certificate_is_enough() {
+    for key_type in ["ed25519", "ecdsa", "rsa"] {
+        let signed = Signed::start(key_type, VALID);
+        // The second is a machine that was reinstalled.
+        for lines in [&[CA][..], &[CA, ("*", "other")]] {
+            if let Err(error) = connect(&signed.knowing(lines)).await {
+                panic!("{key_type}: {error}");
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn an_invalid_certificate_counts_like_none() {
+    for (key_type, options) in [
+        ("ed25519", "-h -n other"),
+        ("ed25519", "-h"),
+        ("ed25519", "-h -n 127.0.0.1 -V -2d:-1d"),
+        ("ed25519", "-h -n 127.0.0.1 -V +1d:+2d"),
+        ("ed25519", "-h -n 127.0.0.1 -O critical:x@example.com"),
+        ("rsa", "-h -n 127.0.0.1 -t ssh-rsa"),
+    ] {
+        let signed = Signed::start(key_type, options);
+        assert_unknown(&signed.knowing(&[CA]), options).await;
+        assert!(connect(&signed.knowing(&[CA, ("*", "signed")])).await.is_ok(), "{options}");
+    }
+}
+
+#[tokio::test]
+async fn only_the_ca_of_the_host_counts() {
+    let signed = Signed::start("ed25519", VALID);
+    assert_unknown(&signed.knowing(&[("@cert-authority *", "other")]), "another CA").await;
+    let elsewhere = [("@cert-authority 10.*", "ca"), ("@cert-authority *", "other")];
+    assert_unknown(&signed.knowing(&elsewhere), "a CA of other hosts").await;
+    let pinned = SshTarget { host_keys: vec![signed.public("other").parse().unwrap()], ..signed.knowing(&[CA]) };
+    assert!(matches!(refused(&pinned).await.cause(), Cause::HostKeyChanged { .. }));
+}
+
+#[tokio::test]
+async fn a_certificate_must_name_the_alias() {
+    let signed = Signed::start("ed25519", VALID);
+    let with = |alias: &str| SshTarget {
+        host_key_alias: Some(alias.into()),
+        ..signed.knowing(&[("@cert-authority *", "ca")])
+    };
+    assert!(connect(&with("other")).await.is_ok());
+    assert_unknown(&with("third"), "another alias").await;
+}
+
+#[tokio::test]
+async fn keys_and_cas_can_be_revoked() {
+    let signed = Signed::start("ed25519", VALID);
+    for key in ["ca", "signed"] {
+        let error = refused(&signed.knowing(&[CA, ("@revoked *", key)])).await;
+        assert!(matches!(error.cause(), Cause::HostKeyRevoked { .. }), "{key}: {error:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_certificate_for_another_key_type_does_not_hide_a_known_key() {
+    let signed = Signed::start("ecdsa", VALID);
+    let target = signed.knowing(&[("@cert-authority *", "other")]);
+    let known = fs::read_to_string(&target.known_hosts[0]).unwrap() + &signed.server.known_line("*");
+    fs::write(&target.known_hosts[0], known).unwrap();
+    assert!(connect(&target).await.is_ok());
+}

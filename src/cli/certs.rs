@@ -12,6 +12,7 @@ use crate::error::ExitStatus;
 
 /// Show and renew certificates, and rotate the CAs
 #[derive(Debug, Args)]
+#[command(after_help = "Example: kbootstrap certs status")]
 pub struct Certs {
     #[command(subcommand)]
     command: Command,

@@ -17,6 +17,7 @@ use crate::{
 
 /// Show and maintain etcd
 #[derive(Debug, Args)]
+#[command(after_help = "Example: kbootstrap etcd members")]
 pub struct Etcd {
     #[command(subcommand)]
     command: Command,

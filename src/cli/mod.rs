@@ -13,6 +13,7 @@ mod drain;
 mod etcd;
 mod exec;
 mod facts;
+mod help;
 mod hints;
 mod holder;
 mod init;
@@ -61,6 +62,7 @@ use crate::{
 #[command(name = "kbootstrap", version)]
 #[command(after_help = "\
 Example: kbootstrap init ubuntu@10.0.0.{11,12,13,21}, and then: kbootstrap up\n\n\
+For the options of a command, run `kbootstrap help COMMAND`.\n\n\
 Exit status: 0 done; 1 failed; 2 invalid arguments or inventory; 3 changes pending (plan --exit-code); \
 4 some nodes failed or could not be reached; 130 interrupted.")]
 pub struct Cli {

@@ -12,6 +12,7 @@ use crate::error::ExitStatus;
 
 /// Add, remove or replace nodes
 #[derive(Debug, Args)]
+#[command(after_help = "Example: kbootstrap node add --name w3 --address 10.0.0.23")]
 pub struct Node {
     #[command(subcommand)]
     command: Command,

@@ -3,11 +3,11 @@
 use std::{ffi::OsString, path::PathBuf};
 
 use clap::{
-    Command, CommandFactory, FromArgMatches, Parser,
+    Command, CommandFactory, FromArgMatches,
     error::{ContextKind, ContextValue, ErrorKind},
 };
 
-use super::Cli;
+use super::{Cli, help};
 
 /// Parses a command line, on which the inventory may be missing: `node remove [INVENTORY] NAME`.
 ///
@@ -18,11 +18,11 @@ use super::Cli;
 /// The command line is invalid, or asks for help or the version.
 pub fn parse(words: impl IntoIterator<Item = impl Into<OsString>>) -> Result<Cli, clap::Error> {
     let words: Vec<OsString> = words.into_iter().map(Into::into).collect();
-    match inventory_first(Cli::command()).try_get_matches_from(&words) {
-        Ok(mut matches) => Cli::from_arg_matches_mut(&mut matches),
-        Err(error) if lacks_only_others(&error) => Err(error),
-        Err(_) => Cli::try_parse_from(&words),
-    }
+    let mut matches = match inventory_first(Cli::command()).try_get_matches_from(&words) {
+        Err(error) if !lacks_only_others(&error) => help::grouped(Cli::command()).try_get_matches_from(&words),
+        first => first,
+    }?;
+    Cli::from_arg_matches_mut(&mut matches)
 }
 
 /// Requires the inventory in all commands where another word may follow it.
@@ -88,12 +88,12 @@ mod tests {
         }
     }
 
-    /// The help text of every command with arguments ends with an example.
+    /// The help text of every command with arguments or subcommands ends with an example.
     #[test]
     fn examples_are_understood() {
         fn check(command: &Command) {
             command.get_subcommands().for_each(check);
-            if command.get_arguments().next().is_none() || command.get_name() == "kbootstrap" {
+            if ["kbootstrap", "version"].contains(&command.get_name()) {
                 return;
             }
             let help = command.get_after_help().map(ToString::to_string).unwrap_or_default();

@@ -13,6 +13,7 @@ use crate::error::ExitStatus;
 
 /// Show the components that kbootstrap can install
 #[derive(Debug, Args)]
+#[command(after_help = "Example: kbootstrap platform ls")]
 pub struct Platform {
     #[command(subcommand)]
     command: Command,

@@ -14,6 +14,7 @@ use crate::{
 
 /// Show the steps of `up`, or check your own playbooks
 #[derive(Debug, clap::Args)]
+#[command(after_help = "Example: kbootstrap playbook show")]
 pub struct Playbook {
     #[command(subcommand)]
     command: Command,

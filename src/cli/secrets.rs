@@ -10,6 +10,7 @@ use crate::error::ExitStatus;
 
 /// Manage the encryption of Secrets in etcd
 #[derive(Debug, Args)]
+#[command(after_help = "Example: kbootstrap secrets rotate-key")]
 pub struct Secrets {
     #[command(subcommand)]
     command: Command,

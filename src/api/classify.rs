@@ -121,7 +121,7 @@ fn alone(node: &NodeName, kubernetes: &Kubernetes, sights: &[Sight<'_>], answer:
     match kubernetes.etcd.as_ref().map(|etcd| etcd.kubeadm_config) {
         Some(Some(false)) => half("kubeadm init didn't finish: etcd has no ConfigMap kubeadm-config"),
         // An etcd member that runs as a service has data even before `kubeadm init`.
-        _ if (!kubernetes.etcd_data || kubernetes.etcd_blank) && !kubernetes.etcd_service => {
+        None | Some(None) if (!kubernetes.etcd_data || kubernetes.etcd_blank) && !kubernetes.etcd_service => {
             half("kubeadm init started, but etcd never stored anything")
         }
         _ => unknown(format!("{node} has cluster state, but the cluster doesn't answer{}", because(answer))),

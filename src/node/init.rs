@@ -255,6 +255,10 @@ mod tests {
         log(100);
         assert!(run(silent, down), "etcd has only created its log");
         std::fs::create_dir(member.join("snap")).unwrap();
+        std::fs::write(member.join("snap/db"), "\0/registry/secrets\0").unwrap();
+        assert!(!run(silent, down), "only the log is lost");
+        std::fs::write(member.join("snap/db"), "\0members\0").unwrap();
+        assert!(run(silent, down), "the database has no objects");
         std::fs::write(member.join("snap/1-1.snap"), "").unwrap();
         assert!(!run(silent, down), "etcd was restored");
         std::fs::remove_dir_all(member).unwrap();

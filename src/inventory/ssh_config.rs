@@ -21,7 +21,7 @@ use crate::model::ssh::Agent;
 const DEPTH: usize = 16;
 
 /// The keywords that are read.
-const KEYWORDS: [&str; 11] = [
+const KEYWORDS: [&str; 12] = [
     "hostname",
     "hostkeyalias",
     "user",
@@ -31,6 +31,7 @@ const KEYWORDS: [&str; 11] = [
     "identitiesonly",
     "identityagent",
     "userknownhostsfile",
+    "revokedhostkeys",
     "proxyjump",
     "proxycommand",
 ];
@@ -181,6 +182,11 @@ impl SshConfig {
             }
             "hostkeyalias" => {
                 said.host_key_alias.get_or_insert_with(|| parse(at, &value.to_ascii_lowercase()));
+            }
+            "revokedhostkeys" if value != "none" && self.skipped.borrow_mut().insert(at.clone()) => {
+                tracing::warn!(
+                    "{at}: kbootstrap doesn't read `RevokedHostKeys`; mark those keys with `@revoked` in known_hosts"
+                );
             }
             "user" => {
                 said.user.get_or_insert_with(|| parse(at, value));

@@ -160,6 +160,18 @@ pub enum Cause {
         /// The command that prints the host's keys in known_hosts format. Boxed to keep errors small.
         keyscan: Box<str>,
     },
+    /// A known_hosts file has a CA for the host, but no key, and the host has no valid certificate.
+    #[error("host key {fingerprint} of {host} is unknown, and {why}")]
+    HostKeyUncertified {
+        /// The host as written in known_hosts.
+        host: String,
+        /// `SHA256:…` of the key that was offered.
+        fingerprint: String,
+        /// What is wrong with its certificate.
+        why: String,
+        /// The command that prints the host's keys in known_hosts format.
+        keyscan: Box<str>,
+    },
     /// A known_hosts file or the inventory has a different key for the host: the machine was reinstalled, or someone intercepts
     /// the connection.
     #[error(
@@ -279,6 +291,10 @@ impl Cause {
             Self::HostKeyUnknown { keyscan, .. } => format!(
                 "check the fingerprint on the machine (ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub), then run \
                  the same command with --accept-new-host-keys, or record the key with {keyscan}"
+            ),
+            Self::HostKeyUncertified { keyscan, .. } => format!(
+                "known_hosts has a CA for this host, so --accept-new-host-keys doesn't apply. Give it a certificate from \
+                 that CA, or check the fingerprint on the machine and record the key with {keyscan}"
             ),
             Self::HostKeyChanged { host, known_at, keyscan, .. } => {
                 let update = match known_at.rsplit_once(':') {

@@ -47,9 +47,10 @@ impl Signed {
 
 const CA: (&str, &str) = ("@cert-authority 127.0.0.*", "ca");
 
-async fn assert_unknown(target: &SshTarget, case: &str) {
-    let error = refused(target).await;
-    assert!(matches!(error.cause(), Cause::HostKeyUnknown { .. }), "{case}: {error:?}");
+/// Even if new keys are accepted.
+async fn assert_refused(target: &SshTarget, why: &str) {
+    let error = refused(&SshTarget { accept_new_host_keys: true, ..target.clone() }).await;
+    assert!(matches!(error.cause(), Cause::HostKeyUncertified { .. }) && error.to_string().ends_with(why), "{error}");
 }
 
 #[tokio::test]
@@ -66,17 +67,18 @@ async fn a_valid_certificate_is_enough() {
 }
 
 #[tokio::test]
-async fn an_invalid_certificate_counts_like_none() {
-    for (key_type, options) in [
-        ("ed25519", "-h -n other"),
-        ("ed25519", "-h"),
-        ("ed25519", "-h -n 127.0.0.1 -V -2d:-1d"),
-        ("ed25519", "-h -n 127.0.0.1 -V +1d:+2d"),
-        ("ed25519", "-h -n 127.0.0.1 -O critical:x@example.com"),
-        ("rsa", "-h -n 127.0.0.1 -t ssh-rsa"),
+async fn an_invalid_certificate_needs_a_recorded_key() {
+    for (key_type, options, why) in [
+        ("ed25519", "-h -n other", "doesn't name 127.0.0.1"),
+        ("ed25519", "-h -n *", "doesn't name 127.0.0.1"),
+        ("ed25519", "-h", "doesn't name 127.0.0.1"),
+        ("ed25519", "-h -n 127.0.0.1 -V -2d:-1d", "has expired"),
+        ("ed25519", "-h -n 127.0.0.1 -V +1d:+2d", "isn't valid yet"),
+        ("ed25519", "-h -n 127.0.0.1 -O critical:x@example.com", "has critical options"),
+        ("rsa", "-h -n 127.0.0.1 -t ssh-rsa", "is signed with SHA-1"),
     ] {
         let signed = Signed::start(key_type, options);
-        assert_unknown(&signed.knowing(&[CA]), options).await;
+        assert_refused(&signed.knowing(&[CA]), why).await;
         assert!(connect(&signed.knowing(&[CA, ("*", "signed")])).await.is_ok(), "{options}");
     }
 }
@@ -84,9 +86,9 @@ async fn an_invalid_certificate_counts_like_none() {
 #[tokio::test]
 async fn only_the_ca_of_the_host_counts() {
     let signed = Signed::start("ed25519", VALID);
-    assert_unknown(&signed.knowing(&[("@cert-authority *", "other")]), "another CA").await;
+    assert_refused(&signed.knowing(&[("@cert-authority *", "other")]), "another CA").await;
     let elsewhere = [("@cert-authority 10.*", "ca"), ("@cert-authority *", "other")];
-    assert_unknown(&signed.knowing(&elsewhere), "a CA of other hosts").await;
+    assert_refused(&signed.knowing(&elsewhere), "another CA").await;
     let pinned = SshTarget { host_keys: vec![signed.public("other").parse().unwrap()], ..signed.knowing(&[CA]) };
     assert!(matches!(refused(&pinned).await.cause(), Cause::HostKeyChanged { .. }));
 }
@@ -99,13 +101,13 @@ async fn a_certificate_must_name_the_alias() {
         ..signed.knowing(&[("@cert-authority *", "ca")])
     };
     assert!(connect(&with("other")).await.is_ok());
-    assert_unknown(&with("third"), "another alias").await;
+    assert_refused(&with("third"), "doesn't name third").await;
 }
 
 #[tokio::test]
 async fn keys_and_cas_can_be_revoked() {
     let signed = Signed::start("ed25519", VALID);
-    for key in ["ca", "signed"] {
+    for key in ["ca", "signed", "signed-cert"] {
         let error = refused(&signed.knowing(&[CA, ("@revoked *", key)])).await;
         assert!(matches!(error.cause(), Cause::HostKeyRevoked { .. }), "{key}: {error:?}");
     }
@@ -118,4 +120,14 @@ async fn a_certificate_for_another_key_type_does_not_hide_a_known_key() {
     let known = fs::read_to_string(&target.known_hosts[0]).unwrap() + &signed.server.known_line("*");
     fs::write(&target.known_hosts[0], known).unwrap();
     assert!(connect(&target).await.is_ok());
+}
+
+#[tokio::test]
+async fn a_host_without_a_certificate_cannot_replace_one_with() {
+    let server = Server::start();
+    let target = server.target();
+    keygen(&server.path("ca"), "ed25519");
+    let ca = fs::read_to_string(server.path("ca.pub")).unwrap();
+    fs::write(&target.known_hosts[0], format!("@cert-authority * {ca}")).unwrap();
+    assert_refused(&target, "it has no certificate").await;
 }

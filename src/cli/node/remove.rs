@@ -11,6 +11,7 @@ use crate::{
     engine::{Connections, Desired, Failure, Survey, ask_patiently},
     error::{Error, ExitStatus},
     model::{
+        access::SshSettings,
         cluster::{ClusterSpec, EndpointKind, NodeSpec, Role},
         drain::NodePod,
         etcd::EtcdLayout,
@@ -190,11 +191,12 @@ async fn stranger(mut desired: Desired, name: &NodeName, machines: &Machines) ->
     Err(failed().cause(format!("neither {file} nor the cluster has such a node")).hint(hint).into())
 }
 
-/// Uses the SSH settings of the first control plane, since the inventory has none for this node.
+/// Uses the SSH settings of the first control plane, since the inventory has none for this node. But not its name
+/// in known_hosts.
 fn of_live(live: &Live, name: &NodeName, spec: &ClusterSpec) -> Option<NodeSpec> {
     let node = live.nodes.get(name)?;
     let address = node.internal_ips.first()?.parse().ok()?;
     let role = if node.is_control_plane() { Role::ControlPlane } else { Role::Worker };
-    let ssh = spec.control_planes().next()?.ssh.clone();
+    let ssh = SshSettings { host_key_alias: None, ..spec.control_planes().next()?.ssh.clone() };
     Some(NodeSpec { ssh, ..NodeSpec::new(name.clone(), address, role) })
 }

@@ -3,14 +3,12 @@
 use russh::keys::ssh_key::certificate::CertType;
 use russh::keys::{Algorithm, Certificate, HashAlg};
 
-use crate::model::pattern;
-
 /// Checks that a certificate is valid for the host `name` at a Unix time. The caller must check that its CA is trusted.
 ///
 /// # Errors
 /// Why it isn't, as the end of a sentence about the certificate.
 pub(super) fn check(certificate: &Certificate, name: &str, now: u64) -> Result<(), String> {
-    let is_for_host = |principal: &String| pattern::matches(principal.as_bytes(), name);
+    let is_for_host = |principal: &String| principal.eq_ignore_ascii_case(name);
     let why = if certificate.cert_type() != CertType::Host {
         "is for a user"
     } else if now < certificate.valid_after() {
@@ -18,7 +16,7 @@ pub(super) fn check(certificate: &Certificate, name: &str, now: u64) -> Result<(
     } else if now >= certificate.valid_before() {
         "has expired"
     } else if !certificate.valid_principals().iter().any(is_for_host) {
-        // Also without any names. Such a certificate would be valid for every machine.
+        // No names, or `*`, would make it valid for every machine.
         return Err(format!("doesn't name {name}"));
     } else if !certificate.critical_options().is_empty() {
         "has critical options"

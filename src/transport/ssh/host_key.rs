@@ -78,16 +78,27 @@ impl Verifier {
         self.record.algorithms().any(|recorded| recorded == key_type)
     }
 
-    /// Accepts or refuses the key of the host. As for `ssh`, a key with an invalid certificate counts like one without any.
+    /// Accepts or refuses the key of the host. As for `ssh`, a recorded key needs no valid certificate.
     pub(super) async fn verify(&self, offered: &PublicKeyOrCertificate) -> Result<(), Cause> {
         let key = offered.public_key();
         let blob = blob_of(&key)?;
         let mut verdict = self.record.judge(&blob);
+        let mut certified = Err("it has no certificate".to_owned());
         if let Some(certificate) = offered.certificate() {
-            verdict = self.with_certificate(verdict, certificate)?;
+            let ca = blob_of(&certificate.signature_key().clone().into())?;
+            verdict = self.record.revoked_at(&ca).map_or(verdict, |at| Verdict::Revoked(at.to_owned()));
+            certified = self.check(certificate, &ca).map_err(|why| format!("its certificate {why}"));
         }
-        match (verdict, &self.accept_into) {
-            (Verdict::Unknown, Some(path)) => {
+        match (verdict, certified, &self.accept_into) {
+            (Verdict::Unknown | Verdict::Changed(_), Ok(()), _) => Ok(()),
+            // Certified keys aren't recorded. If new ones were accepted here, they could replace those in every run.
+            (Verdict::Unknown, Err(why), _) if !self.record.cas().is_empty() => Err(Cause::HostKeyUncertified {
+                host: self.host.clone(),
+                fingerprint: key.fingerprint(HashAlg::Sha256).to_string(),
+                why,
+                keyscan: self.keyscan.clone(),
+            }),
+            (Verdict::Unknown, _, Some(path)) => {
                 let (path, host, line) = (path.clone(), self.host.clone(), blob.clone());
                 let algorithm = key.algorithm().as_str().to_owned();
                 let recorded = tokio::task::spawn_blocking(move || {
@@ -96,27 +107,17 @@ impl Verifier {
                 let verdict = recorded.await.map_err(|error| Cause::Handshake { message: error.to_string() })??;
                 self.refuse_unless_known(verdict, &key)
             }
-            (verdict, _) => self.refuse_unless_known(verdict, &key),
+            (verdict, ..) => self.refuse_unless_known(verdict, &key),
         }
     }
 
-    /// What a certificate changes about the verdict on its key.
-    fn with_certificate(&self, verdict: Verdict, certificate: &Certificate) -> Result<Verdict, Cause> {
-        let ca = blob_of(&certificate.signature_key().clone().into())?;
-        if let Some(at) = self.record.revoked_at(&ca) {
-            return Ok(Verdict::Revoked(at.to_owned()));
-        }
-        if matches!(verdict, Verdict::Known | Verdict::Revoked(_)) {
-            return Ok(verdict);
+    /// Checks a certificate that claims to be from `ca`.
+    fn check(&self, certificate: &Certificate, ca: &[u8]) -> Result<(), String> {
+        if self.record.cas().iter().all(|trusted| trusted.blob != ca) {
+            return Err("is from another CA".to_owned());
         }
         let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
-        let checked = match self.record.cas().iter().any(|trusted| trusted.blob == ca) {
-            true => host_certificate::check(certificate, &self.principal, now),
-            false => Err("is from a CA that known_hosts doesn't have for it".to_owned()),
-        };
-        let Err(why) = checked else { return Ok(Verdict::Known) };
-        tracing::warn!("the SSH certificate of {} {why}", self.host);
-        Ok(verdict)
+        host_certificate::check(certificate, &self.principal, now)
     }
 
     fn refuse_unless_known(&self, verdict: Verdict, key: &PublicKey) -> Result<(), Cause> {

@@ -5,6 +5,7 @@ use std::path::Path;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ring::hmac;
+use russh::keys::{Certificate, PublicKey};
 
 use crate::model::{host_key::HostKey, pattern};
 
@@ -64,7 +65,9 @@ impl Record {
                 (_, Err(why)) => self.notes.push(format!("{}: {why}; skipped", at())),
                 (None | Some(b"@cert-authority"), Ok(_)) if self.pinned => {}
                 (None, Ok(key)) => self.keys.push(Entry { at: at(), key }),
-                (Some(b"@revoked"), Ok(key)) => self.revoked.push(Entry { at: at(), key }),
+                (Some(b"@revoked"), Ok(key)) => {
+                    self.revoked.push(Entry { at: at(), key: certified(&key).unwrap_or(key) })
+                }
                 (Some(b"@cert-authority"), Ok(key)) => self.cas.push(key),
                 (Some(marker), Ok(_)) => {
                     self.notes.push(format!("{}: unknown marker {}; skipped", at(), marker.escape_ascii()));
@@ -99,6 +102,12 @@ impl Record {
     pub(super) fn algorithms(&self) -> impl Iterator<Item = &str> {
         self.keys.iter().map(|entry| entry.key.algorithm.as_str())
     }
+}
+
+/// The key in a certificate. As for `ssh`, revoking the certificate revokes it.
+fn certified(certificate: &HostKey) -> Option<HostKey> {
+    let key = PublicKey::from(Certificate::from_bytes(&certificate.blob).ok()?.public_key().clone());
+    Some(HostKey { algorithm: key.algorithm().to_string(), blob: key.to_bytes().ok()? })
 }
 
 /// The fields of a line that is neither empty nor a comment.

@@ -70,3 +70,13 @@ fn a_separate_file_of_another_cluster_is_never_replaced() {
     assert!(ran.code == Some(1) && ran.stderr.contains("pass another file with --to"), "{ran}");
     assert_eq!(fs::read_to_string(&file).unwrap(), other);
 }
+
+#[test]
+fn a_load_balancer_that_is_out_of_reach_needs_the_tunnel() {
+    let api = Api::start(|path| api::healthy(&["cp1"], &[], path));
+    let mut cluster = Cluster::with("[cluster.endpoint]\nkind = \"external\"\nname = \"localhost\"\nport = 1\n");
+    cluster.add(api.joined(Machine::control_plane("cp1")));
+    let ran = cluster.run(&["kubeconfig", INVENTORY]);
+    assert!(ran.code == Some(0) && ran.stderr.contains("can't reach localhost:1."), "{ran}");
+    assert!(ran.stderr.contains("--server https://127.0.0.1:6443 get nodes"), "{ran}");
+}

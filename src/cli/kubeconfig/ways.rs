@@ -14,7 +14,7 @@ use crate::{
     },
 };
 
-/// How long to wait for a connection to a control plane's port.
+/// How long to wait for a connection to a control plane's port, or to the load balancer.
 const CONNECT: Duration = Duration::from_secs(2);
 
 /// With the local proxy, each control plane gets its own context. All of their certificates are valid for the endpoint's name,
@@ -55,33 +55,35 @@ pub struct Reached {
 /// tunnel, and returns the first with a ready API server.
 pub async fn reached(spec: &ClusterSpec, is_ready: impl Fn(&NodeName) -> bool, output: &Output) -> Reached {
     let directly = |at| Reached { at, server: String::new() };
-    if spec.endpoint.kind == EndpointKind::External {
-        return directly(0);
-    }
     let nodes: Vec<_> = spec.control_planes().collect();
-    let answers = join_all(nodes.iter().map(|node| {
-        let address = format!("{}:{API_SERVER_PORT}", bracketed(&node.host));
-        async move { matches!(timeout(CONNECT, TcpStream::connect(address)).await, Ok(Ok(_))) }
-    }));
-    let answers = answers.await;
-    let ready = |at: &usize| is_ready(&nodes[*at].name);
-    let all = 0..nodes.len();
-    if let Some(at) = all.clone().find(|at| ready(at) && answers[*at]) {
-        return directly(at);
-    }
-    let at = all.clone().find(ready).unwrap_or(0);
-    if answers.contains(&true) {
-        return directly(at);
-    }
-    let node = &nodes[at].name;
+    let ready = (0..nodes.len()).filter(|at| is_ready(&nodes[*at].name));
+    let first = ready.clone().next().unwrap_or(0);
+    let (at, what) = if spec.endpoint.kind == EndpointKind::External {
+        if answers(spec.endpoint.to_string()).await {
+            return directly(0);
+        }
+        (0, spec.endpoint.to_string())
+    } else {
+        let ports = nodes.iter().map(|node| answers(format!("{}:{API_SERVER_PORT}", bracketed(&node.host))));
+        let open = join_all(ports).await;
+        if open.contains(&true) {
+            return directly(ready.into_iter().find(|at| open[*at]).unwrap_or(first));
+        }
+        (first, format!("port {API_SERVER_PORT} of any control plane"))
+    };
+    let node = &nodes[first].name;
     let server = format!(" --server https://127.0.0.1:{API_SERVER_PORT}");
     output.warn(&format!(
-        "can't reach port {API_SERVER_PORT} of any control plane. If a firewall blocks it, open a tunnel \
+        "can't reach {what}. If a firewall blocks it, open a tunnel \
          and leave it running:\n  kbootstrap ssh -L {API_SERVER_PORT}:127.0.0.1:{API_SERVER_PORT} {node}\n\
          Then pass `{}` to kubectl.",
         server.trim_start()
     ));
     Reached { at, server }
+}
+
+async fn answers(address: String) -> bool {
+    matches!(timeout(CONNECT, TcpStream::connect(address)).await, Ok(Ok(_)))
 }
 
 #[cfg(test)]

@@ -1,6 +1,8 @@
 //! End-to-end tests with real machines and real Kubernetes in the lab (`tests/lab`). They need root, and run one at a time
 //! because they share one lab ([`lab::Lab`]). To run one suite: `cargo test --test e2e MODULE`.
 
+#[path = "../it/blocks.rs"]
+mod blocks;
 mod lab;
 
 mod catalogue;
@@ -8,6 +10,7 @@ mod certs;
 mod conformance;
 mod convert;
 mod docker;
+mod docs;
 mod drift;
 mod faults;
 mod firewall;

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::docs::PAGES;
+use crate::blocks::PAGES;
 
 /// Words and turns that nobody in this field uses, with what to write instead.
 const ODD: [(&str, &str); 20] = [

@@ -1,6 +1,7 @@
 //! The program as a user runs it. These tests use neither the network nor other machines.
 
 mod backup;
+mod blocks;
 mod check;
 mod distribution;
 mod docs;

@@ -107,6 +107,7 @@ impl Node {
             list.split(',').filter(|key| !key.is_empty()).map(String::from).collect()
         };
         LiveNode {
+            uid: self.metadata.uid.unwrap_or_default(),
             ready,
             why: if ready { None } else { Some(words().unwrap_or_else(|| String::from("its kubelet doesn't report"))) },
             kubelet: self.status.node_info.kubelet_version,

@@ -28,8 +28,8 @@ pub const SYSTEM: &str = "kube-system";
 /// `cluster.toml`.
 pub const IDENTITY_MAP: &str = "kbootstrap";
 pub const IDENTITY_KEY: &str = "cluster.toml";
-/// ConfigMap in [`SYSTEM`] that exists from the start of a health check until its test pods have succeeded.
-pub(crate) const UNTESTED_MAP: &str = "kbootstrap-untested";
+/// ConfigMap in [`SYSTEM`] with the names and UIDs of the nodes whose last health check has succeeded.
+pub(crate) const TESTED_MAP: &str = "kbootstrap-tested";
 /// The field manager's name for server-side apply.
 pub const FIELD_MANAGER: &str = "kbootstrap";
 /// Selects the pods of kubeadm's static manifests.
@@ -57,7 +57,7 @@ async fn read(client: &Client, asked: &[ObjectRef]) -> Result<Live, KubeError> {
     let version = async { client.apiserver_version().await.map_err(|error| KubeError::new("read the version", error)) };
     let (
         (version, nodes, static_pods, coredns_pods),
-        (kubeadm, kubelet, kube_proxy, identity, cluster_info, untested),
+        (kubeadm, kubelet, kube_proxy, identity, cluster_info, tested),
         (coredns, daemon_sets, tokens, objects),
     ) = tokio::try_join!(
         async { tokio::try_join!(version, nodes(client), static_pods(client), coredns_pods(client)) },
@@ -68,7 +68,7 @@ async fn read(client: &Client, asked: &[ObjectRef]) -> Result<Live, KubeError> {
                 config_map(client, "kube-proxy"),
                 identity(client),
                 cluster_info(client),
-                config_map(client, UNTESTED_MAP),
+                config_map(client, TESTED_MAP),
             )
         },
         async {
@@ -84,6 +84,7 @@ async fn read(client: &Client, asked: &[ObjectRef]) -> Result<Live, KubeError> {
     )?;
     let objects: BTreeMap<ObjectRef, Option<Value>> = objects.into_iter().collect();
     Ok(Live {
+        untested: untested(&nodes, tested.as_ref()),
         identity,
         version: version.git_version,
         nodes,
@@ -98,8 +99,16 @@ async fn read(client: &Client, asked: &[ObjectRef]) -> Result<Live, KubeError> {
         coredns_pods,
         daemon_sets,
         tokens,
-        untested: untested.is_some(),
     })
+}
+
+/// The nodes that [`TESTED_MAP`] lacks. Without that ConfigMap, no test is owed.
+pub(crate) fn untested(
+    nodes: &BTreeMap<NodeName, LiveNode>,
+    tested: Option<&BTreeMap<String, String>>,
+) -> BTreeSet<NodeName> {
+    let lacks = |name: &NodeName, uid: &String| tested.is_some_and(|tested| tested.get(name.as_str()) != Some(uid));
+    nodes.iter().filter(|(name, node)| lacks(name, &node.uid)).map(|(name, _)| name.clone()).collect()
 }
 
 /// All nodes, except those with names that kbootstrap doesn't allow (an IP address, more than 63 characters).
@@ -188,7 +197,7 @@ pub(crate) fn daemon_set(set: &DaemonSet) -> Option<(String, Rollout)> {
     (is_ours || set.key() == "kube-system/kube-proxy").then(|| (set.key(), set.rollout()))
 }
 
-async fn config_map(client: &Client, name: &str) -> Result<Option<BTreeMap<String, String>>, KubeError> {
+pub(crate) async fn config_map(client: &Client, name: &str) -> Result<Option<BTreeMap<String, String>>, KubeError> {
     let api: Api<ConfigMap> = Api::namespaced(client.clone(), SYSTEM);
     let found = api.get_opt(name).await.map_err(|error| KubeError::new(format!("read ConfigMap {name}"), error))?;
     Ok(found.map(|map| map.data.unwrap_or_default()))

@@ -23,11 +23,15 @@ const LIMIT_S: u32 = 600;
 pub fn judge(spec: &ClusterSpec, live: Option<&Live>, changes: bool) -> Verdict {
     let mut diff: Vec<String> =
         live.iter().flat_map(|live| unmet(spec, live)).map(|unmet| format!("~ {unmet}")).collect();
-    let probe = changes || live.is_none_or(|live| live.untested);
+    let probe = changes || live.is_none_or(|live| is_untested(spec, live));
     if probe {
         diff.push("+ test pods check DNS and connections between nodes".to_owned());
     }
     if diff.is_empty() { Verdict::Satisfied } else { op::change(diff, vec![check_op(spec, probe)]) }
+}
+
+fn is_untested(spec: &ClusterSpec, live: &Live) -> bool {
+    spec.nodes.iter().any(|node| live.untested.contains(&node.name))
 }
 
 fn check_op(spec: &ClusterSpec, probe: bool) -> Op {
@@ -73,8 +77,8 @@ fn unmet(spec: &ClusterSpec, live: &Live) -> Vec<String> {
     for (name, rollout) in live.daemon_sets.iter().filter(|(_, rollout)| !rollout.is_done()) {
         unmet.push(format!("DaemonSet {name} is available on {} of {} nodes", rollout.available, rollout.desired));
     }
-    if live.untested {
-        unmet.push("the last health check failed or was interrupted".to_owned());
+    if is_untested(spec, live) {
+        unmet.push("the last health check failed, was interrupted, or left out a node".to_owned());
     }
     unmet
 }

@@ -149,8 +149,10 @@ fn health_check_names_failed_conditions() {
 #[test]
 fn test_pods_run_again_until_they_succeed() {
     let mut world = healthy();
-    world.live_mut().untested = true;
+    world.live_mut().untested.insert("elsewhere".parse().unwrap());
+    assert!(!verdict(&world, Action::HealthCheck, false).is_change());
+    world.live_mut().untested.insert("w1".parse().unwrap());
     let again = change(verdict(&world, Action::HealthCheck, false));
-    assert_eq!(again.diff[0], "~ the last health check failed or was interrupted");
+    assert_eq!(again.diff[0], "~ the last health check failed, was interrupted, or left out a node");
     assert!(matches!(&again.ops[0].work, Work::Cluster(ClusterOp::HealthCheck { probe: Some(_), .. })));
 }

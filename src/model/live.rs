@@ -1,6 +1,6 @@
 //! The state of a running cluster, as reported by its API and etcd. Unknown is not absent.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde::Serialize;
@@ -74,9 +74,9 @@ pub struct Live {
     pub daemon_sets: BTreeMap<String, Rollout>,
     /// Ids of kbootstrap's bootstrap tokens that still exist.
     pub tokens: Vec<String>,
-    /// Whether a health check began after a change, and its test pods haven't succeeded since.
+    /// The nodes that joined or began a health check, after which no test pods have succeeded.
     #[serde(skip)]
-    pub untested: bool,
+    pub untested: BTreeSet<NodeName>,
 }
 
 /// Identifies an object in the API; shown as `DaemonSet/kube-flannel/kube-flannel-ds`.
@@ -177,6 +177,9 @@ impl Rollout {
 /// A Node object.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct LiveNode {
+    /// Changes when a node joins again with the same name.
+    #[serde(skip)]
+    pub uid: String,
     pub ready: bool,
     /// The message of the Ready condition if the node isn't ready.
     pub why: Option<String>,

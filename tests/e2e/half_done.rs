@@ -120,9 +120,15 @@ fn interrupted_kubeadm_and_dpkg_are_repaired() {
         "{:?}",
         run.seen.last()
     );
-    until("the health check begins", RUN, || lab.kubectl("cp1", "-n kube-system get cm kbootstrap-untested").ok());
+    until("the health check begins", RUN, || lab.kubectl("cp1", "-n kube-system get cm kbootstrap-tested").ok());
     run.kill();
     let again = lab.kbootstrap(&["up", &lab.inventory().display().to_string(), "--yes", "--wait"]);
     assert!(again.ok() && again.to_string().contains("probe: 4 nodes reach DNS"), "{again}");
     lab.assert_converged();
+
+    // A run that ends between a join and its health check leaves a node that isn't the tested one.
+    let other = r#"-n kube-system patch cm kbootstrap-tested -p '{"data": {"w1": "an earlier node"}}'"#;
+    lab.kubectl("cp1", other).success();
+    let plan = lab.kbootstrap(&["plan", &lab.inventory().display().to_string()]).success();
+    assert!(plan.contains("+ test pods check DNS"), "{plan}");
 }

@@ -1,9 +1,8 @@
 //! Waits until the cluster is healthy.
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
-use ::kube::{Api, Client, api::DeleteParams};
-use k8s_openapi::api::core::v1::ConfigMap;
+use ::kube::Client;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -14,10 +13,10 @@ use super::{
     session::Session,
     waiting::Waiting,
 };
-use crate::api::view::{self, UNTESTED_MAP};
+use crate::api::view::{self, TESTED_MAP};
 use crate::api::watch::Watch;
 use crate::api::{KubeError, SYSTEM};
-use crate::model::facts::Etcd;
+use crate::model::{facts::Etcd, name::NodeName};
 
 /// Waits until every condition holds, and returns each with what was found.
 pub(super) async fn run(
@@ -29,7 +28,7 @@ pub(super) async fn run(
 ) -> Result<Vec<String>, ActionError> {
     const WHAT: &str = "confirm that the cluster is healthy";
     if image.is_some() {
-        session.call(mark_untested).await.map_err(ActionError::of(WHAT))?;
+        session.call(|client| record(client, expected.nodes, false)).await.map_err(ActionError::of(WHAT))?;
     }
     // The kubelet first checks a static pod up to 20 s after its start. The test pods can run in the meantime.
     let can_probe = |condition: &Condition| condition.holds || condition.name == STATIC_PODS;
@@ -44,7 +43,7 @@ pub(super) async fn run(
             until += began.elapsed();
         }
         if probed.as_ref().is_some_and(holds) {
-            session.call(mark_tested).await.map_err(ActionError::of(WHAT))?;
+            session.call(|client| record(client, expected.nodes, true)).await.map_err(ActionError::of(WHAT))?;
         }
         all = by_api(session, expected, holds, until, &mut waiting).await.map_err(ActionError::of(WHAT))?;
     }
@@ -64,22 +63,20 @@ pub(super) async fn run(
     missing.extend(session.call(|client| async move { view::troubles(&client).await }).await.unwrap_or_default());
     Err(ActionError::new(WHAT, cause).details(missing).hint(format!(
         "correct the cause, and run `kbootstrap up` to check again. To continue without test pods: kubectl -n {SYSTEM} \
-             delete configmap {UNTESTED_MAP}"
+             delete configmap {TESTED_MAP}"
     )))
 }
 
-/// Tells the next run to start test pods. It would find nothing to change, and report success.
-async fn mark_untested(client: Client) -> Result<(), KubeError> {
-    let metadata = json!({"name": UNTESTED_MAP, "namespace": SYSTEM});
-    probe::apply(&client, json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})).await.map(drop)
-}
-
-async fn mark_tested(client: Client) -> Result<(), KubeError> {
-    let api: Api<ConfigMap> = Api::namespaced(client, SYSTEM);
-    KubeError::deleted(
-        format!("delete ConfigMap {UNTESTED_MAP}"),
-        api.delete(UNTESTED_MAP, &DeleteParams::default()).await,
-    )
+/// Records whether these nodes are tested. If not, the next run starts test pods, even if it finds nothing to change.
+async fn record(client: Client, names: &[NodeName], is_tested: bool) -> Result<(), KubeError> {
+    let (nodes, before) = tokio::try_join!(view::nodes(&client), view::config_map(&client, TESTED_MAP))?;
+    let untested = view::untested(&nodes, before.as_ref());
+    let tested =
+        nodes.iter().filter(|(name, _)| if names.contains(name) { is_tested } else { !untested.contains(name) });
+    let data: BTreeMap<&str, &str> = tested.map(|(name, node)| (name.as_str(), node.uid.as_str())).collect();
+    let metadata = json!({"name": TESTED_MAP, "namespace": SYSTEM});
+    let object = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data});
+    probe::apply(&client, object).await.map(drop)
 }
 
 /// The conditions from the API: returns as soon as all are good enough, or at the time limit.

@@ -37,6 +37,17 @@ pub fn lines(old: &str, new: &str) -> Vec<String> {
     lines
 }
 
+/// Masks all values that only the old text has a key for. In a private file, each may be a secret, whatever its key is.
+pub fn without_other_values(old: &str, new: &str) -> String {
+    let key = |line: &str| line.find(['=', ':']).map(|at| line[..=at].to_owned());
+    let ours: Vec<String> = new.lines().filter_map(key).collect();
+    let mask = |line: &str| match key(line) {
+        Some(key) if !ours.iter().any(|our| our.trim_start() == key.trim_start()) => format!("{key} ***\n"),
+        _ => line.to_owned(),
+    };
+    old.split_inclusive('\n').map(mask).collect()
+}
+
 /// Configuration keys with secret values, and the suffixes of others.
 const SECRET: [&str; 2] = ["auth", "authorization"];
 const SECRET_ENDS: [&str; 7] = ["apikey", "credential", "credentials", "passwd", "password", "secret", "token"];
@@ -156,5 +167,14 @@ mod tests {
     fn malicious_file_does_not_slow_down_the_diff() {
         let text = |side: char| (0..200_000).map(|line| format!("{side}{line}\n")).collect::<String>();
         assert_eq!(lines(&text('a'), &text('b')).len(), MOST + 1);
+    }
+
+    #[test]
+    fn values_that_others_added_to_a_private_file_are_masked() {
+        let (old, new) = ("[a]\nimage = \"1\"\n  X-Art = [\"hunter2\"]\n", "[a]\nimage = \"2\"\n");
+        assert_eq!(
+            lines(&without_other_values(old, new), new),
+            ["- image = \"1\"", "-   X-Art = ***", "+ image = \"2\""]
+        );
     }
 }

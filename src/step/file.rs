@@ -38,7 +38,7 @@ pub fn judge(file: &File, context: &Context<'_>) -> Verdict {
                     if let Some(refusal) = foreign_identity(file, context, content.as_deref()) {
                         return refusal;
                     }
-                    changed(&file.path, content.as_deref(), text)
+                    changed(file, content.as_deref(), text)
                 }
                 None => vec![format!("~ {}: rewritten, content known during the run", file.path)],
             };
@@ -99,8 +99,10 @@ fn created(file: &File, wanted: Option<&str>) -> Vec<String> {
     }
 }
 
-fn changed(path: &str, there: Option<&[u8]>, wanted: &str) -> Vec<String> {
+fn changed(file: &File, there: Option<&[u8]>, wanted: &str) -> Vec<String> {
+    let (path, is_private) = (&file.path, file.mode.bits() & 0o004 == 0);
     match there.map(std::str::from_utf8) {
+        Some(Ok(there)) if is_private => diff::lines(&diff::without_other_values(there, wanted), wanted),
         Some(Ok(there)) => diff::lines(there, wanted),
         Some(Err(_)) => vec![format!("~ {path}: binary data -> {} lines", wanted.lines().count())],
         None => vec![format!("~ {path}: different content -> {} lines", wanted.lines().count())],

@@ -111,7 +111,10 @@ fn arguments(target: &SshTarget, name: &str) -> Vec<String> {
         format!("IdentitiesOnly={}", if target.identities_only { "yes" } else { "no" }),
     ];
     options.extend(target.host_key_alias.iter().map(|alias| format!("HostKeyAlias={alias}")));
-    options.extend(target.identity_files.iter().map(|key| format!("IdentityFile={}", quoted(key))));
+    // `ssh` would look for the default keys in the home folder of /etc/passwd, not in $HOME.
+    options.extend(
+        target.identity_files.iter().chain(&target.default_files).map(|key| format!("IdentityFile={}", quoted(key))),
+    );
     let options = options.into_iter().flat_map(|option| ["-o".to_owned(), option]);
     options.chain(["--".to_owned(), name.to_owned()]).collect()
 }

@@ -261,7 +261,7 @@ fn entries(folder: &Path, name: &OsStr) -> Vec<PathBuf> {
 pub(super) fn forwards_through(command: &[String]) -> Option<&str> {
     let words: Vec<&str> = command.iter().map(String::as_str).filter(|word| *word != "-q").collect();
     match words[..] {
-        ["ssh", "-W", "%h:%p", host] | ["ssh", host, "-W", "%h:%p"] => Some(host),
+        ["ssh", "-W", "%h:%p" | "[%h]:%p", host] | ["ssh", host, "-W", "%h:%p" | "[%h]:%p"] => Some(host),
         _ => None,
     }
 }

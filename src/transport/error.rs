@@ -157,7 +157,7 @@ pub enum Cause {
         fingerprint: String,
         /// Its type, such as `ssh-ed25519`.
         algorithm: String,
-        /// The command that prints the host's keys in known_hosts format. Boxed to keep errors small.
+        /// The command that records the host's keys. Boxed to keep errors small.
         keyscan: Box<str>,
     },
     /// A known_hosts file has a CA for the host, but no key, and the host has no valid certificate.
@@ -169,7 +169,7 @@ pub enum Cause {
         fingerprint: String,
         /// What is wrong with its certificate.
         why: String,
-        /// The command that prints the host's keys in known_hosts format.
+        /// The command that records the host's keys.
         keyscan: Box<str>,
     },
     /// A known_hosts file or the inventory has a different key for the host: the machine was reinstalled, or someone intercepts
@@ -186,7 +186,7 @@ pub enum Cause {
         algorithm: String,
         /// `file:line` of the first conflicting entry, or a description without `:`.
         known_at: String,
-        /// The command that prints the host's keys in known_hosts format.
+        /// The command that records the host's keys.
         keyscan: Box<str>,
     },
     /// A known_hosts file marks this key, or the CA of its certificate, as revoked.

@@ -157,7 +157,6 @@ async fn an_alias_replaces_address_and_port() {
     let target = SshTarget { host_key_alias: Some("compute.1".into()), ..server.target() };
     let error = refused(&target).await;
     let Cause::HostKeyUnknown { keyscan, .. } = error.cause() else { panic!("{error:?}") };
-    let scanned = Command::new("sh").args(["-c", keyscan]).output().unwrap().stdout;
-    fs::write(&target.known_hosts[0], scanned).unwrap();
+    assert!(Command::new("sh").args(["-c", keyscan]).output().unwrap().status.success());
     assert!(connect(&target).await.is_ok());
 }

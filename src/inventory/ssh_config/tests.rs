@@ -114,6 +114,7 @@ fn jump_hosts() {
     assert_eq!(jump("ProxyJump none\nProxyJump other").unwrap(), [""; 0]);
     assert_eq!(jump("Host *\nProxyJump cp1").unwrap(), [""; 0]);
     assert_eq!(jump("ProxyCommand ssh -q -W %h:%p me@bastion").unwrap(), ["bastion"]);
+    assert_eq!(jump("ProxyCommand ssh bastion -W '[%h]:%p'").unwrap(), ["bastion"]);
     assert_eq!(jump("ProxyCommand none").unwrap(), [""; 0]);
 }
 

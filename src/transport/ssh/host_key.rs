@@ -6,6 +6,7 @@ use std::time::SystemTime;
 use russh::keys::{Algorithm, Certificate, EcdsaCurve, HashAlg, PublicKey, PublicKeyOrCertificate};
 
 use crate::model::ssh::SshTarget;
+use crate::shell;
 use crate::transport::Cause;
 
 use super::known_hosts::{Record, Verdict};
@@ -21,7 +22,7 @@ pub(super) struct Verifier {
     record: Record,
     /// Where to record unknown keys; `None` to refuse them.
     accept_into: Option<PathBuf>,
-    /// The command that prints the host's keys, for hints.
+    /// The command that records the host's keys, or prints them for the inventory.
     keyscan: Box<str>,
 }
 
@@ -144,7 +145,9 @@ fn keyscan(target: &SshTarget) -> String {
     let scan = format!("ssh-keyscan {port}{}", target.host);
     let jump = target.jump.as_ref().map(|jump| format!("ssh {} ", jump.arguments())).unwrap_or_default();
     let rename = target.host_key_alias.as_ref().map(|alias| format!(" | sed -E 's/^[^# ]+/{alias}/'"));
-    format!("{jump}{scan}{}", rename.unwrap_or_default())
+    let file = target.known_hosts.first().filter(|_| target.host_keys.is_empty());
+    let append = file.map(|file| format!(" >> {}", shell::quote(&file.display().to_string())));
+    format!("{jump}{scan}{}{}", rename.unwrap_or_default(), append.unwrap_or_default())
 }
 
 fn unusable(path: &Path, error: &std::io::Error) -> Cause {

@@ -158,7 +158,12 @@ impl Operator for Terminal<'_> {
         self.output.say(ui::summary(&rows, report.seconds, self.output.paint_messages()).trim_end());
     }
 
+    /// With JSON, prints the plan as the only line, instead of events. It names the nodes that didn't answer.
     fn unchanged(&self, plan: &Plan) {
+        if self.output.format() == Format::Json {
+            // Nothing is left to do if this can't be written.
+            let _ = print::json(&format!("{}\n", serde_json::json!(ui::json::plan(plan))));
+        }
         self.output.say(&ui::nothing_to_change(plan));
     }
 }

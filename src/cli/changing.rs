@@ -5,7 +5,7 @@ use clap::Args;
 use super::{Machines, Output, holder, terminal::Terminal};
 use crate::{
     engine::{Change, Desired, Quorum},
-    model::timeout::Timeout,
+    model::{hex::Hex, timeout::Timeout},
 };
 
 /// How to run a change.
@@ -49,4 +49,9 @@ impl Changing {
             operator: Box::new(Terminal { output, inventory: &machines.inventory, yes: self.yes }),
         }
     }
+}
+
+/// Parses the value of `--expect`. A part of a digest would otherwise look like a changed plan.
+pub fn digest(text: &str) -> Result<String, &'static str> {
+    text.parse::<Hex<32>>().map(|digest| digest.to_string()).map_err(|_| "pass all 64 digits from the plan's last line")
 }

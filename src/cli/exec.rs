@@ -9,7 +9,7 @@ use super::{Format, Inventory, Output, open, reach};
 use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
-    model::node::NodeSpec,
+    model::{name::NodeName, node::NodeSpec},
     shell,
     transport::{self, Limits, Script, TransportError},
     ui::{self, print},
@@ -21,6 +21,7 @@ use crate::{
 /// command gets no input. Ctrl-C doesn't stop it on the nodes, but a time limit of one hour does. The exit status is 4 if it
 /// fails on a node, or a node can't be reached.
 #[derive(Debug, Args)]
+#[command(override_usage = "kbootstrap exec [OPTIONS] [INVENTORY] -- <COMMAND>...")]
 #[command(after_help = "Example: kbootstrap exec --workers -- systemctl is-active kubelet")]
 pub struct Exec {
     #[command(flatten)]
@@ -52,7 +53,7 @@ const LIMIT: Duration = Duration::from_secs(3600);
 
 impl Exec {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
-        let spec = self.inventory.spec()?;
+        let spec = self.inventory.spec().map_err(|why| self.node_as_inventory().unwrap_or(why))?;
         self.inventory.for_changes()?;
         let mut nodes = open::nodes(&spec, &self.on, &self.inventory)?;
         nodes.retain(|node| if node.is_control_plane() { !self.workers } else { !self.control_planes });
@@ -88,6 +89,14 @@ impl Exec {
         }
         let succeeded = results.iter().all(|(_, result)| result.as_ref().is_ok_and(|ran| ran.exit.is_success()));
         Ok(if succeeded { ExitStatus::Done } else { ExitStatus::Partial })
+    }
+
+    /// The error for `exec w1 -- uptime`.
+    fn node_as_inventory(&self) -> Option<Failure> {
+        let name = self.inventory.to_str().filter(|name| !name.contains('.') && !self.inventory.exists())?;
+        let name: NodeName = name.parse().ok()?;
+        let error = Error::new(format!("read the inventory {name}")).cause("there is no such file");
+        Some(error.hint(format!("to choose a node, pass --on {name}")).exit(ExitStatus::Usage).into())
     }
 
     /// The command as shell text. Several words stay separate, whatever characters they contain.

@@ -28,7 +28,7 @@ pub struct Report {
     #[arg(value_name = "RUN")]
     run: Option<String>,
 
-    /// Write it to this file as a web page, with a timeline
+    /// Write it to this file as a web page, with a timeline; - for standard output
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
 }
@@ -48,6 +48,10 @@ impl Report {
                 return Err(error.hint("pass another name: --html report.html").exit(ExitStatus::Usage).into());
             }
             let page = ui::page(&account, plan.as_ref(), &started(&account));
+            if path.as_os_str() == "-" {
+                output.result(&page)?;
+                return Ok(ExitStatus::Done);
+            }
             let failed = |why: std::io::Error| Error::new(format!("write {}", path.display())).cause(why);
             std::fs::write(path, page).map_err(failed)?;
             output.say(&format!("Wrote {}.", path.display()));

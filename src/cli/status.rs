@@ -36,8 +36,8 @@ use crate::{
 
 /// Show the health of the cluster, its nodes and etcd
 ///
-/// The exit status is 0 if the cluster is healthy, 4 if it runs but nodes are missing, not ready or unreachable, and 1
-/// otherwise.
+/// The exit status is 0 if the cluster is healthy, 4 if it runs but nodes are missing or not ready, or a control plane
+/// can't be reached, and 1 otherwise. It logs in only to etcd's members; to test SSH on all nodes, run `kbootstrap exec -- true`.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: kbootstrap status --test")]
 pub struct Status {
@@ -82,7 +82,9 @@ impl Status {
     /// does.
     async fn watch(&self, output: &Output) -> Result<ExitStatus, Failure> {
         let connector = Arc::new(Reuse::new(reach::connector()));
-        let access = Access::new(&self.machines, connector.clone())?;
+        let modified = || self.machines.inventory.metadata().and_then(|file| file.modified()).ok();
+        let mut read_at = modified();
+        let mut access = Access::new(&self.machines, connector.clone())?;
         let screen =
             (output.format() == Format::Human && stdout().is_terminal() && !console::is_dumb()).then(Screen::default);
         let mut last = String::new();
@@ -113,6 +115,14 @@ impl Status {
                 connector.close(node.as_str());
             }
             tokio::time::sleep(PAUSE).await;
+            // `node add` and `node remove` change the inventory.
+            let now = modified();
+            if std::mem::replace(&mut read_at, now) != now
+                && let Ok(spec) = self.machines.inventory.spec()
+            {
+                access.spec.nodes.iter().for_each(|node| connector.close(node.name.as_str()));
+                access.spec = spec;
+            }
         }
     }
 }

@@ -24,7 +24,7 @@ pub struct Up {
     machines: Machines,
 
     /// Run only if the plan has this digest, as shown by `plan`
-    #[arg(long, value_name = "DIGEST", help_heading = "Run options")]
+    #[arg(long, value_name = "DIGEST", value_parser = super::changing::digest, help_heading = "Run options")]
     expect: Option<String>,
 
     /// Also delete objects that are no longer in your own manifests

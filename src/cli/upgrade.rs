@@ -51,7 +51,7 @@ pub struct Upgrade {
     drain: DrainOptions,
 
     /// Run only if the plan has this digest, as shown by --plan
-    #[arg(long, value_name = "DIGEST", help_heading = "Run options")]
+    #[arg(long, value_name = "DIGEST", value_parser = super::changing::digest, help_heading = "Run options")]
     expect: Option<String>,
 
     #[command(flatten)]

@@ -116,7 +116,9 @@ fn in_the_cluster(live: &Live, context: &Context<'_>) -> State {
     {
         return refusal(
             format!("the cluster's node {name} is another machine (machine-id {})", node.machine_id),
-            format!("remove the old machine from the cluster first, or rename this one: {name} is taken"),
+            format!(
+                "if the old machine is gone, run `kbootstrap node replace {name} --dead`; otherwise, rename this one"
+            ),
         );
     }
     if there.has_state() {

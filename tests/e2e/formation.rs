@@ -79,7 +79,7 @@ fn planned_ops(plan: &Value) -> BTreeSet<(String, String, String)> {
 
 /// `up` runs only the reviewed plan, and its events contain exactly the ops of that plan.
 fn up_runs_the_reviewed_plan(lab: &Lab, inventory: &str, plan: &Value) {
-    let other = lab.kbootstrap(&["up", inventory, "--expect", "0000"]);
+    let other = lab.kbootstrap(&["up", inventory, "--expect", &"0".repeat(64)]);
     assert_eq!(other.code, Some(1), "a plan with another digest must be refused: {}", other.stderr);
     let began = Instant::now();
     let digest = plan["digest"].as_str().expect("a digest");

@@ -83,7 +83,7 @@ fn commands_are_understood() {
         for command in block.commands() {
             let program = &command[0];
             if program == "kbootstrap" {
-                let parsed = parse(&command);
+                let parsed = parse(command.iter().map(|word| word.replace("DIGEST", &"0".repeat(64))));
                 assert!(parsed.is_ok(), "{place}: {}", parsed.unwrap_err());
                 tried += 1;
             } else if program.starts_with("tests/") {

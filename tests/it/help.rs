@@ -69,3 +69,11 @@ fn wrong_usage() {
     insta::assert_snapshot!("usage_no_inventory", run(&["check"]));
     insta::assert_snapshot!("usage_quiet_and_verbose", run(&["check", "-q", "-v", "x.toml"]));
 }
+
+#[test]
+fn common_mistakes_get_their_own_hints() {
+    for (line, hint) in [("exec w1 -- uptime", "pass --on w1"), ("up --expect cfc7749b96f6", "pass all 64 digits")] {
+        let shown = run(&line.split(' ').collect::<Vec<_>>());
+        assert!(shown.starts_with("exit 2\n") && shown.contains(hint), "{shown}");
+    }
+}

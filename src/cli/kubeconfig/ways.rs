@@ -57,7 +57,10 @@ pub async fn reached(spec: &ClusterSpec, is_ready: impl Fn(&NodeName) -> bool, o
     let directly = |at| Reached { at, server: String::new() };
     let nodes: Vec<_> = spec.control_planes().collect();
     let ready = (0..nodes.len()).filter(|at| is_ready(&nodes[*at].name));
-    let first = ready.clone().next().unwrap_or(0);
+    let first = ready.clone().next().unwrap_or_else(|| {
+        output.warn("no API server is ready, so kubectl won't work yet. `kbootstrap status` shows why.");
+        0
+    });
     let (at, what) = if spec.endpoint.kind == EndpointKind::External {
         if answers(spec.endpoint.to_string()).await {
             return directly(0);

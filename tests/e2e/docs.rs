@@ -37,7 +37,7 @@ fn helm_understands_its_commands() {
 }
 
 /// Runs the commands that open a backup without kbootstrap, and compares what their comments say.
-pub fn backup_can_be_opened_by_hand(archive: &str, identity: &str, inventory: &str) {
+pub fn backup_can_be_opened_by_hand(archive: &str, identity: &str, verified: &str) {
     let block = blocks().into_iter().find(|block| block.text.starts_with("age -d ")).expect("it is documented");
     let folder = tempfile::tempdir().unwrap();
     fs::copy(archive, folder.path().join("FILE")).unwrap();
@@ -48,8 +48,7 @@ pub fn backup_can_be_opened_by_hand(archive: &str, identity: &str, inventory: &s
     bash.env("PATH", format!("{}:/usr/bin:/bin", etcdutl.parent().expect("a folder").display()));
     let output = Outcome::of(bash).success();
     let manifest = fs::read_to_string(folder.path().join("manifest.json")).unwrap();
-    let inventory = fs::read_to_string(inventory).unwrap();
-    for (name, text) in [("-", &inventory), ("etcd.db", &manifest), ("files.tar", &manifest)] {
+    for (name, text) in [("-", verified), ("etcd.db", &manifest), ("files.tar", &manifest)] {
         let digest = output.lines().find_map(|line| line.strip_suffix(&format!("  {name}")));
         assert!(digest.is_some_and(|digest| text.contains(digest)), "{name}: {output}\n{text}");
     }

@@ -38,7 +38,7 @@ impl Fleet<'_> {
         let verified = self.lab.kbootstrap(&["backup", "verify", &archive, "--identity", &identity]).success();
         assert!(verified.contains(&format!("Cluster {}", self.lab.cluster())), "{verified}");
         println!("  {verified}");
-        crate::docs::backup_can_be_opened_by_hand(&archive, &identity, &self.inventory);
+        crate::docs::backup_can_be_opened_by_hand(&archive, &identity, &verified);
         let bytes = fs::read(&archive).expect("an archive");
         let cut = folder.join("cut.backup.age").display().to_string();
         fs::write(&cut, &bytes[..bytes.len() / 2]).expect("written");

@@ -56,7 +56,7 @@ pub fn judge(context: &Context<'_>) -> Verdict {
         let found = there.get(registry).map_or("", String::as_str);
         if found != wanted {
             all.diff.push(format!("~ images of {registry}: pulled from {mirror}"));
-            all.diff.extend(diff::lines(found, &wanted));
+            all.diff.extend(diff::private_lines(found, &wanted));
             all.ops.push(put(images, registry, mirror));
         }
     }

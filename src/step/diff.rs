@@ -37,15 +37,21 @@ pub fn lines(old: &str, new: &str) -> Vec<String> {
     lines
 }
 
-/// Masks all values that only the old text has a key for. In a private file, each may be a secret, whatever its key is.
-pub fn without_other_values(old: &str, new: &str) -> String {
-    let key = |line: &str| line.find(['=', ':']).map(|at| line[..=at].to_owned());
-    let ours: Vec<String> = new.lines().filter_map(key).collect();
-    let mask = |line: &str| match key(line) {
-        Some(key) if !ours.iter().any(|our| our.trim_start() == key.trim_start()) => format!("{key} ***\n"),
-        _ => line.to_owned(),
+/// Like [`lines`], for a file that not everyone may read. Any value that others added there may be a secret, so old lines are
+/// shown only if the new text has their key.
+pub fn private_lines(old: &str, new: &str) -> Vec<String> {
+    let key = |line: &str| line.trim().split(['=', ':']).next().unwrap_or_default().to_owned();
+    let ours: Vec<String> = new.lines().map(key).collect();
+    let mask = |line: &str| {
+        let is_table = line.trim().strip_prefix('[').is_some_and(|name| name.starts_with(char::is_alphabetic));
+        if is_table || line.trim().is_empty() || ours.contains(&key(line)) {
+            return line.to_owned();
+        }
+        // Without a space, it may be the end of base64.
+        let value = ["= ", ": "].iter().filter_map(|sign| line.find(sign)).min().map_or(0, |at| at + 2);
+        format!("{}***\n", &line[..value])
     };
-    old.split_inclusive('\n').map(mask).collect()
+    lines(&old.split_inclusive('\n').map(mask).collect::<String>(), new)
 }
 
 /// Configuration keys with secret values, and the suffixes of others.
@@ -171,10 +177,8 @@ mod tests {
 
     #[test]
     fn values_that_others_added_to_a_private_file_are_masked() {
-        let (old, new) = ("[a]\nimage = \"1\"\n  X-Art = [\"hunter2\"]\n", "[a]\nimage = \"2\"\n");
-        assert_eq!(
-            lines(&without_other_values(old, new), new),
-            ["- image = \"1\"", "-   X-Art = ***", "+ image = \"2\""]
-        );
+        let old = "[a]\nimage = 1\n[b]\nX-Art = \"hunter2\"\nY-Art = [\n\"aHVudGVyMg==\",\n]\n";
+        let shown = ["- image = 1", "- [b]", "- X-Art = ***", "- Y-Art = ***", "- ***", "- ***", "+ image = 2"];
+        assert_eq!(private_lines(old, "[a]\nimage = 2\n"), shown);
     }
 }

@@ -38,7 +38,8 @@ pub fn judge(file: &File, context: &Context<'_>) -> Verdict {
                     if let Some(refusal) = foreign_identity(file, context, content.as_deref()) {
                         return refusal;
                     }
-                    changed(file, content.as_deref(), text)
+                    let is_private = mode & u32::from(file.mode.bits()) & 0o004 == 0;
+                    changed(&file.path, content.as_deref(), text, is_private)
                 }
                 None => vec![format!("~ {}: rewritten, content known during the run", file.path)],
             };
@@ -99,10 +100,9 @@ fn created(file: &File, wanted: Option<&str>) -> Vec<String> {
     }
 }
 
-fn changed(file: &File, there: Option<&[u8]>, wanted: &str) -> Vec<String> {
-    let (path, is_private) = (&file.path, file.mode.bits() & 0o004 == 0);
+fn changed(path: &str, there: Option<&[u8]>, wanted: &str, is_private: bool) -> Vec<String> {
     match there.map(std::str::from_utf8) {
-        Some(Ok(there)) if is_private => diff::lines(&diff::without_other_values(there, wanted), wanted),
+        Some(Ok(there)) if is_private => diff::private_lines(there, wanted),
         Some(Ok(there)) => diff::lines(there, wanted),
         Some(Err(_)) => vec![format!("~ {path}: binary data -> {} lines", wanted.lines().count())],
         None => vec![format!("~ {path}: different content -> {} lines", wanted.lines().count())],

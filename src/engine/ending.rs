@@ -72,7 +72,7 @@ pub fn left_behind(plan: &Plan, report: &Report) -> Vec<String> {
 /// # Errors
 /// It was; the same command line continues.
 pub fn finished(report: &Report, command: &str) -> Result<(), Error> {
-    if report.chains.iter().all(|chain| chain.outcome != Outcome::NotReached) {
+    if !report.was_stopped() {
         return Ok(());
     }
     let hint = format!("run `{command}` again to continue");

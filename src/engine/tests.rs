@@ -333,7 +333,9 @@ async fn an_interrupted_run_finishes_the_current_op_only() {
     let error = world.run(&operator).await.unwrap_err();
     assert!(error.contains("interrupted") && error.contains("run `kbootstrap up -f prod.toml` again"), "{error}");
     let finished = |event: &Event| matches!(event, Event::StepFinished { outcome: Outcome::Changed, .. });
-    assert_eq!(operator.events.lock().unwrap().iter().filter(|event| finished(event)).count(), 1);
+    let events = operator.events.lock().unwrap();
+    assert_eq!(events.iter().filter(|event| finished(event)).count(), 1);
+    assert!(matches!(events.last(), Some(Event::RunFinished { outcome: Outcome::NotReached, .. })), "{events:?}");
 }
 
 /// The node refuses work from a run that has lost its lock. That run must not take the lock back if another run had it since.

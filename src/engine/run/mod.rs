@@ -57,7 +57,9 @@ impl Run {
         let forecast = Forecast::of(&self.plan);
         let chains = join_all(self.plan.chains.iter().map(|chain| chain::run(self, chain, &gates, &forecast))).await;
         let report = Report::new(chains, self.events.elapsed());
-        let outcome = if report.failed() {
+        let outcome = if report.was_stopped() {
+            Outcome::NotReached
+        } else if report.failed() {
             Outcome::Failed
         } else if self.plan.has_changes() {
             Outcome::Changed

@@ -27,6 +27,11 @@ impl Report {
         Self { chains, seconds }
     }
 
+    /// Whether Ctrl-C stopped any chain.
+    pub fn was_stopped(&self) -> bool {
+        self.chains.iter().any(|chain| chain.outcome == Outcome::NotReached)
+    }
+
     /// Whether any chain failed, was blocked or was stopped.
     pub fn failed(&self) -> bool {
         self.chains.iter().any(|chain| !matches!(chain.outcome, Outcome::Satisfied | Outcome::Changed))

@@ -209,8 +209,8 @@ fn closing(plan: &Plan, paint: Paint) -> String {
         (_, 0) => String::new(),
         (all, silent) => format!(" {silent} of {all} nodes did not answer."),
     };
-    let (changes, changing) = (counted(changes, "change"), counted(changing, "node"));
-    format!("Plan: {changes} on {changing}.{unknown} Digest {}\n", plan.digest())
+    let place = if changing == 0 { "in the cluster".to_owned() } else { format!("on {}", counted(changing, "node")) };
+    format!("Plan: {} {place}.{unknown} Digest {}\n", counted(changes, "change"), plan.digest())
 }
 
 /// The message for a plan without changes. It must not claim anything about nodes that didn't answer.
@@ -284,6 +284,13 @@ mod tests {
         let refusal = Refusal { reason: "it is called vm".into(), hint: "hostnamectl set-hostname w3".into() };
         let refused = node("w3", vec![item("preflight.hostname", Verdict::Refused(refusal))]);
         insta::assert_snapshot!(shown(vec![bare("w1"), member, bare("w2"), refused], vec![], Detail::Summary));
+    }
+
+    #[test]
+    fn changes_in_the_api_are_not_on_nodes() {
+        let cluster = Chain { owner: Owner::Cluster, items: vec![item("cluster.network", change(None))] };
+        let text = shown(vec![cluster], vec![], Detail::All);
+        assert!(text.contains("Plan: 1 change in the cluster. Digest "), "{text}");
     }
 
     #[test]

@@ -102,7 +102,7 @@ async fn read(client: &Client, asked: &[ObjectRef]) -> Result<Live, KubeError> {
     })
 }
 
-/// The nodes that [`TESTED_MAP`] lacks. Without that ConfigMap, no test is owed.
+/// The nodes that [`TESTED_MAP`] lacks. Without that ConfigMap, all nodes count as tested.
 pub(crate) fn untested(
     nodes: &BTreeMap<NodeName, LiveNode>,
     tested: Option<&BTreeMap<String, String>>,

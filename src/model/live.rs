@@ -74,7 +74,7 @@ pub struct Live {
     pub daemon_sets: BTreeMap<String, Rollout>,
     /// Ids of kbootstrap's bootstrap tokens that still exist.
     pub tokens: Vec<String>,
-    /// The nodes that joined or began a health check, after which no test pods have succeeded.
+    /// The nodes that still need test pods: they are new, or their last health check didn't succeed.
     #[serde(skip)]
     pub untested: BTreeSet<NodeName>,
 }

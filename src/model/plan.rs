@@ -238,13 +238,21 @@ impl Plan {
             .collect()
     }
 
-    /// SHA-256 (hex) over owners, steps and op digests. Plans that do the same have the same digest.
+    /// SHA-256 (hex) over owners, steps, ops and diffs. The same op may overwrite something that the reviewer never saw, so the
+    /// diffs count, too.
     pub fn digest(&self) -> String {
+        // Their diffs report symptoms, which may differ in every observation.
+        const CHECKS: [&str; 2] = ["cluster.health-check", "script.run"];
         let mut hash = Sha256::new();
         for (owner, item) in self.items() {
             hash.update(format!("{owner}\0{}\0", item.step));
             for op in item.verdict.ops() {
                 hash.update(op.digest());
+            }
+            if let Verdict::Change(Change { diff, ops, disrupts }) = &item.verdict
+                && !ops.iter().any(|op| CHECKS.contains(&op.kind))
+            {
+                diff.iter().chain(disrupts).for_each(|line| hash.update(format!("{line}\0")));
             }
         }
         hex(&hash.finalize())

@@ -133,7 +133,7 @@ mod tests {
     use super::*;
     use crate::{
         model::{facts::ClusterIdentity, mode::Mode, op::Late},
-        step::testing::{World, change, reason, sh_with, text_file},
+        step::testing::{World, change, digest_of, reason, sh_with, text_file},
     };
 
     fn file(content: Content) -> File {
@@ -218,5 +218,15 @@ mod tests {
         assert_eq!(std::fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
         let folder_mode = std::fs::metadata(path.parent().unwrap()).unwrap().permissions().mode() & 0o777;
         assert_eq!(folder_mode & 0o700, 0o700);
+    }
+
+    #[test]
+    fn digest_changes_with_the_content_that_is_overwritten() {
+        let digest = |there: &str| {
+            let (mut world, file) = (World::bare(), file(Content::Text("a\n".into())));
+            world.seen.files.insert(file.path.clone(), text_file(there));
+            digest_of(world.judge("w1", |context| judge(&file, context)))
+        };
+        assert_ne!(digest("reviewed\n"), digest("reviewed\nhotfix\n"));
     }
 }

@@ -35,7 +35,7 @@ mod tests {
     use super::*;
     use crate::{
         model::observe::CommandSeen,
-        step::testing::{World, change},
+        step::testing::{World, change, digest_of},
     };
 
     #[test]
@@ -46,5 +46,16 @@ mod tests {
             Script { check: "false".into(), run: "cd /opt\nsh install\n".into(), timeout: "1m".parse().unwrap() };
         let planned = change(world.judge("w1", |context| judge(&StepId::new("site.agent"), "agent", &script, context)));
         assert_eq!(planned.diff, ["~ check failed with exit status 1", "$ cd /opt", "$ sh install"]);
+    }
+
+    #[test]
+    fn output_of_the_check_does_not_change_the_digest() {
+        let digest = |stdout: &str| {
+            let (mut world, id) = (World::bare(), StepId::new("site.clock"));
+            world.seen.commands.insert(id.to_string(), CommandSeen { code: 1, stdout: stdout.into() });
+            let script = Script { check: "date; false".into(), run: "true".into(), timeout: "5m".parse().unwrap() };
+            digest_of(world.judge("w1", |context| judge(&id, "clock", &script, context)))
+        };
+        assert_eq!(digest("12:00"), digest("12:01"));
     }
 }

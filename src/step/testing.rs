@@ -17,8 +17,9 @@ use crate::{
         name::{ClusterName, NodeName},
         observe::{CommandSeen, FileSeen, Seen},
         op::Work,
-        plan::{Change, Verdict},
+        plan::{Chain, Change, Item, Owner, Plan, Verdict},
         release::Release,
+        step::StepId,
     },
     shell::with_library,
 };
@@ -232,4 +233,10 @@ pub fn programs(folder: &std::path::Path, programs: &[(&str, &str)]) -> String {
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755)).unwrap();
     }
     format!("{}:{}", folder.display(), std::env::var("PATH").unwrap())
+}
+
+/// The digest of a plan with only this verdict.
+pub fn digest_of(verdict: Verdict) -> String {
+    let item = Item { step: StepId::new("a.b"), title: String::new(), verdict, waits: Vec::new(), opens: None };
+    Plan { chains: vec![Chain { owner: Owner::Cluster, items: vec![item] }], ..Plan::default() }.digest()
 }

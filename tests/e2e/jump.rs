@@ -44,6 +44,11 @@ fn only_the_reviewed_plan_of_a_pull_request_runs(lab: &Lab, inventory: &str) {
 
     let (comment, reviewed) = planned(lab, inventory);
     assert!(comment.contains("tier: absent") && comment.contains("- debug: true"), "{comment}");
+    // The file is rewritten either way, but nobody has agreed to lose this line.
+    lab.ssh("w1", "echo '# hotfix' | sudo tee -a /etc/crictl.yaml").success();
+    up(&reviewed).failure(1);
+
+    let (_, reviewed) = planned(lab, inventory);
     up(&reviewed).success();
     let (comment, reviewed) = planned(lab, inventory);
     assert!(comment.contains("Nothing to change.") && reviewed.is_empty(), "{comment}");

@@ -120,7 +120,7 @@ fn remove_flags(found: &mut Value, wanted: &Value) -> Vec<String> {
         let is_wanted = |name: &str| wanted.iter().any(|(other, _)| other == name);
         let path = format!("{}.extraArgs", section.trim_start_matches('/').replace('/', "."));
         removed.extend(flags(found).iter().filter(|(name, _)| !is_wanted(name)).map(|(name, value)| {
-            format!("{path}[{name}]: found {}, wanted nothing", value.as_str().unwrap_or_default())
+            Difference { path: format!("{path}[{name}]"), wanted: None, found: Some(value.clone()) }.to_string()
         }));
         match found.pointer_mut(&format!("{section}/extraArgs")) {
             Some(Value::Object(table)) => table.retain(|name, _| is_wanted(name)),

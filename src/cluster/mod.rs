@@ -16,7 +16,7 @@ use crate::model::{
     step::{Action, Step, StepKind},
     subset::Difference,
 };
-use crate::step::{diff, op};
+use crate::step::op;
 
 /// The objects that the cluster's steps want, to be read from the API before the steps are judged.
 pub fn wanted_objects(spec: &ClusterSpec) -> Vec<ObjectRef> {
@@ -57,13 +57,13 @@ pub fn judge_cluster(step: &Step, spec: &ClusterSpec, cluster: &Cluster, changes
 /// How many differences of one object are shown.
 const MOST: usize = 12;
 
-/// The differences of an object. Not shown are values in Secrets, of keys such as `password`, and of what `is_private`.
+/// The differences of an object. Not shown are values in Secrets, and of what `is_private`.
 fn changed(name: &ObjectRef, differences: &[Difference], is_private: fn(&Difference) -> bool) -> Vec<String> {
     let line = |difference: &Difference| {
         let path = &difference.path;
-        match name.kind == "Secret" || path.split(['.', '[', ']']).any(diff::is_secret) || is_private(difference) {
+        match name.kind == "Secret" || is_private(difference) {
             true => format!("~ {name} {path}: another value"),
-            false => diff::masked(&format!("~ {name} {difference}")),
+            false => format!("~ {name} {difference}"),
         }
     };
     let more = differences.len().saturating_sub(MOST);

@@ -21,6 +21,7 @@ pub mod kinds;
 pub mod label;
 pub mod live;
 pub mod manifest;
+pub mod mask;
 pub mod mirror;
 pub mod mode;
 pub mod name;

@@ -6,7 +6,7 @@ use std::fmt;
 
 use serde_json::{Map, Value};
 
-use super::quantity::Quantity;
+use super::{mask, quantity::Quantity};
 
 /// One place where the live object differs from the rendered one.
 #[derive(Clone, Debug, PartialEq)]
@@ -19,8 +19,12 @@ pub struct Difference {
     pub found: Option<Value>,
 }
 
+/// Hides the values of keys such as `password`.
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.path.split(['.', '[', ']']).any(mask::is_secret) {
+            return write!(f, "{}: another value", self.path);
+        }
         let show = |value: &Option<Value>| value.as_ref().map_or_else(|| String::from("nothing"), short);
         write!(f, "{}: found {}, wanted {}", self.path, show(&self.found), show(&self.wanted))
     }
@@ -151,6 +155,7 @@ fn short(value: &Value) -> String {
         Value::Object(map) => Map::len(map).to_string() + " fields",
         other => other.to_string(),
     };
+    let text = mask::line(&text);
     let mut short: String = text.chars().take(80).flat_map(char::escape_debug).collect();
     if text.chars().count() > 80 {
         short.push('…');
@@ -253,5 +258,16 @@ mod tests {
         assert_eq!(difference.to_string(), "a.image: found x:1, wanted x:2");
         let difference = &differences(&json!({"a.b/c": "1\n2"}), &json!({}))[0];
         assert_eq!(difference.to_string(), "[a.b/c]: found nothing, wanted 1\\n2");
+    }
+
+    #[test]
+    fn passwords_are_not_shown() {
+        let wanted = json!({"extraArgs": [{"name": "client-secret", "value": "2"}], "url": "https://me:2@host"});
+        let found = json!({"extraArgs": [{"name": "client-secret", "value": "1"}], "url": "https://host"});
+        let shown: Vec<String> = differences(&wanted, &found).iter().map(ToString::to_string).collect();
+        assert_eq!(
+            shown,
+            ["extraArgs[client-secret].value: another value", "url: found https://host, wanted https://***@host"]
+        );
     }
 }

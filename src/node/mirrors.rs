@@ -204,7 +204,7 @@ mod tests {
         let mut world = world(folder.path());
         assert!(is_satisfied(&world));
         mirrored(&mut world);
-        assert!(change(world.judge("w1", judge)).diff.contains(&"- server = \"https://mine\"".to_owned()));
+        assert!(change(world.judge("w1", judge)).diff.contains(&"- server = ***".to_owned()));
     }
 
     /// Another operator may not have the logins.

@@ -3,6 +3,7 @@
 use super::{Context, op};
 use crate::{
     model::{
+        mask,
         observe::Read,
         plan::Verdict,
         step::{Script, StepId},
@@ -19,7 +20,7 @@ pub fn judge(id: &StepId, title: &str, script: &Script, context: &Context<'_>) -
         Some(answer) if answer.code == 0 => Verdict::Satisfied,
         Some(answer) => {
             let said = String::from_utf8_lossy(&answer.stdout).trim().chars().take(200).collect::<String>();
-            let said = if said.is_empty() { String::new() } else { format!(": {said}") };
+            let said = if said.is_empty() { String::new() } else { format!(": {}", mask::line(&said)) };
             let mut diff = vec![format!("~ check failed with exit status {}{said}", answer.code)];
             diff.extend(script.run.lines().map(|line| format!("$ {line}")));
             let limit = u32::try_from(script.timeout.duration().as_secs()).unwrap_or(u32::MAX).max(1);

@@ -1,0 +1,97 @@
+//! Hides what looks like a password in text from nodes, the API and the user's files. Plans end up in pull requests.
+
+/// Keys with secret values, and the suffixes of others.
+const SECRET: [&str; 2] = ["auth", "authorization"];
+const SECRET_ENDS: [&str; 11] = [
+    "accesskey",
+    "apikey",
+    "credential",
+    "credentials",
+    "pass",
+    "passwd",
+    "password",
+    "privatekey",
+    "secret",
+    "secretkey",
+    "token",
+];
+
+/// Whether a key such as `X-Api-Key` or `registryPassword` has a secret value.
+pub fn is_secret(key: &str) -> bool {
+    let word = key.rsplit(|c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c)).next().unwrap_or_default();
+    let word = word.to_ascii_lowercase();
+    let joined = word.replace(['-', '_'], "");
+    SECRET.contains(&word.as_str()) || SECRET_ENDS.iter().any(|end| joined.ends_with(end))
+}
+
+/// The value of this key, or `***`.
+pub fn value(key: &str, value: &str) -> String {
+    if is_secret(key) { "***".to_owned() } else { line(value) }
+}
+
+/// A line of TOML, YAML, JSON or `KEY=VALUE`, up to its first secret value. Each format ends values differently, so the rest of
+/// the line is hidden, too.
+pub fn line(line: &str) -> String {
+    let line = without_logins(line);
+    let secret = line.match_indices(['=', ':']).find(|(at, _)| {
+        is_secret(line[..*at].trim_end().trim_end_matches(['"', '\''])) && !line[at + 1..].trim().is_empty()
+    });
+    match secret {
+        Some((at, _)) => format!("{}***", &line[..line.len() - line[at + 1..].trim_start().len()]),
+        None => line,
+    }
+}
+
+/// Hides passwords and tokens in URLs: `https://user:password@host`, `https://token@host`.
+fn without_logins(text: &str) -> String {
+    let mut shown = String::new();
+    let mut rest = text;
+    while let Some(at) = rest.find("://") {
+        let (before, url) = rest.split_at(at + 3);
+        shown.push_str(before);
+        let authority = &url[..url.find(|c: char| c.is_whitespace() || "/\"'".contains(c)).unwrap_or(url.len())];
+        rest = url;
+        if let Some(at) = authority.rfind('@') {
+            shown.push_str("***");
+            rest = &url[at..];
+        }
+    }
+    shown + rest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn secrets_are_masked() {
+        for (text, shown) in [
+            ("password = \"S3C\\\"RET\" # x", "password = ***"),
+            ("login = { username = \"me\", password = 'SECRET' }", "login = { username = \"me\", password = ***"),
+            ("  \"Authorization\": \"Basic SECRET\",", "  \"Authorization\": ***"),
+            ("REGISTRY_TOKEN=SEC,RET", "REGISTRY_TOKEN=***"),
+            ("export DB_PASS=SECRET", "export DB_PASS=***"),
+            ("AWS_SECRET_ACCESS_KEY=SECRET", "AWS_SECRET_ACCESS_KEY=***"),
+            ("X-Api-Key = [\"SECRET\"]", "X-Api-Key = ***"),
+            ("registryPassword: SECRET", "registryPassword: ***"),
+            ("endpoint = [\"https://robot:SECRET@mirror/v2\"]", "endpoint = [\"https://***@mirror/v2\"]"),
+            ("deb https://SECRET@packages/deb /", "deb https://***@packages/deb /"),
+            ("https://hook/?token=SECRET", "https://hook/?token=***"),
+        ] {
+            assert_eq!(line(text), shown);
+        }
+    }
+
+    #[test]
+    fn other_values_stay() {
+        for text in [
+            "[plugins.\"io.containerd.grpc.v1.cri\".registry.configs.\"r:5000\".auth]",
+            "enable-bootstrap-token-auth: true",
+            "config_path = \"/etc/containerd/certs.d\"",
+            "authorization-mode: Node,RBAC",
+            "token:",
+        ] {
+            assert_eq!(line(text), text);
+        }
+    }
+}

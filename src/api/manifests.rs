@@ -205,8 +205,21 @@ pub(crate) async fn apply(
             error if error.is_invalid() && name.kind == "Secret" => {
                 refused(422, "Invalid", "its fields are invalid".to_owned())
             }
+            KubeError::Refused { what, code, reason, message } => {
+                Err(KubeError::Refused { what, code, reason, message: without_objects(&message) })
+            }
             error => Err(error),
         },
+    }
+}
+
+/// The API server's message without the objects and diffs that it quotes: they contain environment variables.
+fn without_objects(message: &str) -> String {
+    // The diff of a pod starts on its own line: with `@@` in newer versions, and with `core.PodSpec{` in older ones.
+    let message = message.split_once("\n@@ ").map_or(message, |(before, _)| before);
+    match message.split_once('{') {
+        Some((before, rest)) => format!("{before}{{…}}{}", rest.rsplit_once('}').map_or("", |(_, after)| after)),
+        None => message.to_owned(),
     }
 }
 
@@ -251,5 +264,20 @@ mod tests {
         assert_eq!(kept(Some(json!({"spec": {"replicas": 5}}))), 5);
         assert_eq!(kept(Some(json!({"spec": {}}))), Value::Null, "a DaemonSet has none");
         assert_eq!(kept(None), Value::Null);
+    }
+
+    #[test]
+    fn errors_do_not_quote_objects() {
+        for (message, shown) in [
+            (
+                "spec.template: Invalid value: core.PodTemplateSpec{Env:{Value:\"hunter2\"}}: field is immutable",
+                "spec.template: Invalid value: core.PodTemplateSpec{…}: field is immutable",
+            ),
+            ("spec: Forbidden\n  core.PodSpec{\n- Value: \"hunter2\",\n  }", "spec: Forbidden\n  core.PodSpec{…}"),
+            ("spec: Forbidden\n@@ -9,7 +9,7 @@\n- \"Value\": \"hunter2\",\n  }", "spec: Forbidden"),
+            ("errors:\n  .spec.replica: field not declared", "errors:\n  .spec.replica: field not declared"),
+        ] {
+            assert_eq!(without_objects(message), shown);
+        }
     }
 }

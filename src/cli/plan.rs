@@ -56,7 +56,7 @@ impl Plan {
                 .map_err(|why| Error::new(format!("write scripts to {}", folder.display())).cause(why))?;
             output.say(&format!("Wrote {count} scripts; {} lists them in order.", folder.join(INDEX).display()));
         }
-        if survey.plan.refusals().next().is_some() {
+        if survey.plan.refusals().next().is_some() || survey.plan.rejections() > 0 {
             return Ok(ExitStatus::Failed);
         }
         if !survey.plan.unknown().is_empty() {

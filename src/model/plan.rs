@@ -70,7 +70,7 @@ pub enum Verdict {
 /// A change and how to show it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Change {
-    /// Lines for the user: `- old`, `+ new`, or a plain remark.
+    /// Lines for the user: `- old`, `+ new`, `! rejected manifest`, or a plain remark.
     pub diff: Vec<String>,
     pub ops: Vec<Op>,
     /// What the change disrupts. Such a change needs confirmation.
@@ -224,6 +224,15 @@ impl Plan {
             Verdict::Refused(refusal) => Some((owner, item, refusal)),
             _ => None,
         })
+    }
+
+    /// How many manifests the API server rejects. A run repairs the cluster first, and then fails.
+    pub fn rejections(&self) -> usize {
+        let diffs = self.items().filter_map(|(_, item)| match &item.verdict {
+            Verdict::Change(change) => Some(&change.diff),
+            _ => None,
+        });
+        diffs.flatten().filter(|line| line.starts_with("! ")).count()
     }
 
     /// Nodes that didn't answer.

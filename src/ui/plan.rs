@@ -130,7 +130,7 @@ fn tree_item(text: &mut String, item: &Item, plan: &Plan, paint: Paint) {
             for diff in change.diff.iter().map(|diff| verbatim(diff)) {
                 line(&match diff.chars().next() {
                     Some('+') => paint.green(diff),
-                    Some('-') => paint.red(diff),
+                    Some('-' | '!') => paint.red(diff),
                     _ => diff.into_owned(),
                 });
             }
@@ -210,7 +210,11 @@ fn closing(plan: &Plan, paint: Paint) -> String {
         (all, silent) => format!(" {silent} of {all} nodes did not answer."),
     };
     let place = if changing == 0 { "in the cluster".to_owned() } else { format!("on {}", counted(changing, "node")) };
-    format!("Plan: {} {place}.{unknown} Digest {}\n", counted(changes, "change"), plan.digest())
+    let rejected = match plan.rejections() {
+        0 => String::new(),
+        count => paint.red(format!(" The API server rejects {}.", counted(count, "manifest"))),
+    };
+    format!("Plan: {} {place}.{unknown}{rejected} Digest {}\n", counted(changes, "change"), plan.digest())
 }
 
 /// The message for a plan without changes. It must not claim anything about nodes that didn't answer.

@@ -43,6 +43,19 @@ fn planned(lab: &Lab) -> Vec<String> {
     lines.map(str::to_owned).collect()
 }
 
+/// The spec of a pod can't change, and the API server quotes the old and the new one.
+fn rejected_manifest_fails_the_plan(lab: &Lab) {
+    let pod = "-n shop run once --image=none --env=CODE=hunter2";
+    lab.kubectl("cp1", pod).success();
+    let changed = lab.kubectl("cp1", &format!("{pod}2 --dry-run=client -o yaml")).success();
+    let file = lab.folder().join("shop/once.yaml");
+    fs::write(&file, changed).expect("written");
+    let plan = lab.kbootstrap(&["plan", &lab.inventory().display().to_string()]);
+    assert!(plan.code == Some(1) && plan.stdout.contains("The API server rejects 1 manifest."), "{plan}");
+    assert!(plan.stdout.contains("pod updates may not change") && !plan.stdout.contains("hunter2"), "{plan}");
+    fs::remove_file(file).expect("removed");
+}
+
 #[test]
 fn a_folder_of_manifests_is_applied_repaired_and_removed() {
     let lab = Lab::up("platform", Shape::of(1, 1));
@@ -67,6 +80,8 @@ fn a_folder_of_manifests_is_applied_repaired_and_removed() {
     assert_eq!(planned(&lab), ["~ Deployment/shop/web spec.replicas: found 1, wanted 2"]);
     up(&lab, &[]);
     assert_eq!((get("deployment web -o jsonpath='{.spec.replicas}'"), version()), ("2".to_owned(), before));
+
+    rejected_manifest_fails_the_plan(&lab);
 
     // A field that leaves its manifest leaves the cluster.
     let shop = include_str!("platform/shop.yaml")

@@ -4,6 +4,8 @@ use std::ops::Range;
 
 use serde::Serialize;
 
+use crate::model::mask;
+
 /// A range of byte offsets in a text.
 pub type Span = Range<usize>;
 
@@ -30,7 +32,7 @@ impl Problem {
 
     /// A problem that concerns the whole file.
     pub fn whole(message: impl Into<String>) -> Self {
-        Self { span: None, message: message.into(), label: String::new(), other: None, hint: None }
+        Self { span: None, message: mask::urls(&message.into()), label: String::new(), other: None, hint: None }
     }
 
     /// Adds text next to the caret.

@@ -3,6 +3,7 @@
 use annotate_snippets::{AnnotationKind, Group, Level, Origin, Renderer, Snippet};
 
 use super::problem::{Problem, Problems, Span, boundary, line_and_column};
+use crate::model::mask;
 
 /// Longer lines aren't shown, in bytes.
 const LONG_LINE: usize = 400;
@@ -50,7 +51,7 @@ impl Problems {
         let (before, after) = self.source().split_at(boundary(self.source(), span.start));
         let begin = before.rfind('\n').map_or(0, |newline| newline + 1);
         let line = &self.source()[begin..before.len() + after.find('\n').unwrap_or(after.len())];
-        line.len() > LONG_LINE || line.to_ascii_uppercase().contains(SECRET)
+        line.len() > LONG_LINE || line.to_ascii_uppercase().contains(SECRET) || mask::line(line) != line
     }
 
     /// Limits the span to its first line and to character boundaries. A caret under a whole multi-line value would be harder to

@@ -11,7 +11,7 @@ use serde_yaml_ng::{Deserializer, Mapping, Value};
 
 use super::new::NewInventory;
 use crate::diag::Problem;
-use crate::model::invalid::Invalid;
+use crate::model::{invalid::Invalid, mask};
 use crate::shell;
 
 /// With these tools, a control plane can also be a normal node.
@@ -36,6 +36,10 @@ pub fn import(tool: &str, text: &str) -> Result<NewInventory, Invalid> {
     };
     if new.machines.is_empty() {
         return Err(Invalid::new("it has no machines").hint("create them first"));
+    }
+    if new.machines.iter().filter_map(|machine| machine.login.key.as_deref()).any(mask::has_private_key) {
+        return Err(Invalid::new("it has a private key where the path of its file belongs")
+            .hint("save the key in a file, and use that path; inventories are meant for Git"));
     }
     if new.has_roles() {
         add_names(&mut new);

@@ -28,10 +28,11 @@ pub use import::import;
 pub use new::{Login, NewInventory, NewMachine};
 pub use version::{pin_version, set_version};
 
-use crate::diag::Problems;
 use crate::diag::toml::Document;
+use crate::diag::{Problem, Problems};
 use crate::error::Error;
 use crate::model::cluster::ClusterSpec;
+use crate::model::mask;
 
 /// Why an inventory can't be used.
 #[derive(Debug)]
@@ -91,6 +92,11 @@ pub fn parse(name: &str, text: &str, places: &Places) -> Result<ClusterSpec, Pro
 }
 
 fn parse_counting(name: &str, text: &str, places: &Places, count: Count) -> Result<ClusterSpec, Problems> {
+    // Errors would quote it line by line.
+    if mask::has_private_key(text) {
+        let hint = "pass an inventory, and set `key` in it to the path of the key's file";
+        return Err(file::refused(name, String::new(), Problem::whole("this file contains a private key").hint(hint)));
+    }
     let document = Document::parse(text).describing(keys::describe);
     if !document.is_whole()
         && let Some(problem) = import::recognise(name, text)

@@ -16,6 +16,11 @@ const SECRET_ENDS: [&str; 11] = [
     "token",
 ];
 
+/// Whether a text contains a private key in PEM format.
+pub fn has_private_key(text: &str) -> bool {
+    text.contains("PRIVATE KEY-----")
+}
+
 /// Whether a key such as `X-Api-Key` or `registryPassword` has a secret value.
 pub fn is_secret(key: &str) -> bool {
     let word = key.rsplit(|c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c)).next().unwrap_or_default();
@@ -40,6 +45,13 @@ pub fn line(line: &str) -> String {
         Some((at, _)) => format!("{}***", &line[..line.len() - line[at + 1..].trim_start().len()]),
         None => line,
     }
+}
+
+/// A message without the secrets in the URLs that it quotes.
+pub fn urls(message: &str) -> String {
+    let hide = |word: &str| if word.contains("://") { line(word) } else { word.to_owned() };
+    let quoted = |part: &str| part.split(' ').map(hide).collect::<Vec<_>>().join(" ");
+    message.split('`').map(quoted).collect::<Vec<_>>().join("`")
 }
 
 /// Hides passwords and tokens in URLs: `https://user:password@host`, `https://token@host`.

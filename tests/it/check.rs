@@ -16,7 +16,7 @@ fn snapshots_of(kind: &str) -> usize {
     let exit = if kind == "valid" { "exit 0\n" } else { "exit 2\n" };
     for name in &names {
         let shown = run(&["check", &format!("{kind}/{name}")]);
-        assert!(shown.starts_with(exit), "{kind}/{name}: {shown}");
+        assert!(shown.starts_with(exit) && !shown.contains("hunter2"), "{kind}/{name}: {shown}");
         let stem = Path::new(name).file_stem().and_then(|stem| stem.to_str()).expect("a name before the dot");
         insta::assert_snapshot!(format!("{kind}_{stem}"), shown);
     }

@@ -55,6 +55,7 @@ fn nothing_is_overwritten_or_guessed() {
         ("init --from helm import/k0sctl.yaml", "use terraform, ansible, k0sctl"),
         ("init --from k0sctl import/kubespray.yaml", "it has no list `spec.hosts`"),
         ("init --from terraform import/k0sctl.yaml", "it has no output `nodes`"),
+        ("init --from terraform import/terraform_with_key.json", "it has a private key"),
         ("init --from ansible import/k0sctl.yaml", "it has no hosts"),
         ("init --from vagrant import/k0sctl.yaml", "it has no VMs"),
         ("init --from multipass import/k0sctl.yaml", "it has no running VMs"),

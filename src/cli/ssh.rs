@@ -35,6 +35,10 @@ pub struct Ssh {
     #[arg(long, short = 'L', value_name = "PORT:HOST:PORT", conflicts_with = "command")]
     forward: Vec<String>,
 
+    /// Run the command in a terminal, as top or an editor need
+    #[arg(long, short = 't')]
+    tty: bool,
+
     /// Name of the node
     #[arg(value_name = "NODE", value_hint = ValueHint::Hostname)]
     node: String,
@@ -58,6 +62,7 @@ impl Ssh {
         }
         let mut ssh = Command::new("ssh");
         ssh.args(self.forward.iter().flat_map(|ports| ["-N", "-o", "ExitOnForwardFailure=yes", "-L", ports]));
+        ssh.args(self.tty.then_some("-t"));
         let why = ssh.args(arguments(&target, &node.address.to_string())).args(&self.command).exec();
         Err(Error::new("start ssh").cause(why).hint("install the package openssh-client").into())
     }

@@ -23,6 +23,8 @@ fn ssh_uses_the_settings_of_the_inventory() {
         assert!(shown.contains(&format!("-o\n{option}\n")), "{option}: {shown}");
     }
     assert!(shown.ends_with("\n--\n10.77.0.11\nls\n-l\n"), "{shown}");
+    let top = ssh("valid/smallest.toml", &["cp1", "-t", "top"], "");
+    assert!(top.contains("\n-t\n-o\n") && top.ends_with("\n10.77.0.11\ntop\n"), "{top}");
     let unknown = ssh("valid/smallest.toml", &["cp2"], "");
     assert!(unknown.starts_with("exit 2\n") && unknown.contains("did you mean `cp1`?"), "{unknown}");
 }

@@ -3,6 +3,7 @@
 mod machine;
 
 use std::{
+    collections::BTreeSet,
     ffi::OsStr,
     fs::{self, File},
     io::Write,
@@ -132,6 +133,11 @@ impl Init {
             [tool, file] => import(tool, file)?,
             _ => NewInventory { machines: self.machines.iter().map(machine).collect(), ..NewInventory::default() },
         };
+        let mut given = BTreeSet::new();
+        if let Some(again) = self.machines.iter().find(|machine| !given.insert((&machine.address, machine.port))) {
+            let error = self.failed(format!("{} is given twice", again.address));
+            return Err(error.hint("pass each machine once").exit(ExitStatus::Usage));
+        }
         let key = self.key.as_ref().map(|key| portable(key, std::env::home_dir().as_deref()));
         for NewMachine { login, .. } in &mut new.machines {
             login.key = key.clone().or(login.key.take());
@@ -216,8 +222,14 @@ impl Init {
         let with_options = |hint: &str| {
             hint.replace("set `key` to", "pass --key with").replace("set `sudo = \"password\"`", "pass --sudo-password")
         };
+        // Cloud images don't let root log in.
+        let lacks_user = self.machines.iter().find(|machine| machine.user.is_none());
+        let or_user = |hint: &str| match lacks_user.filter(|_| hint.contains("root can log in")) {
+            Some(Machine { address, .. }) => format!("{hint}. For another user than root, write ubuntu@{address}"),
+            None => hint.to_owned(),
+        };
         Err(match first_hint {
-            Some(hint) => error.hint(with_options(hint)).into(),
+            Some(hint) => error.hint(or_user(&with_options(hint))).into(),
             None => error.into(),
         })
     }

@@ -1,6 +1,6 @@
 //! `kbootstrap report`: what a run did, and how long it took.
 
-use std::path::PathBuf;
+use std::{fs::OpenOptions, io::Write, os::unix::fs::OpenOptionsExt, path::PathBuf};
 
 use clap::Args;
 use serde_json::Value;
@@ -53,7 +53,9 @@ impl Report {
                 return Ok(ExitStatus::Done);
             }
             let failed = |why: std::io::Error| Error::new(format!("write {}", path.display())).cause(why);
-            std::fs::write(path, page).map_err(failed)?;
+            // As private as the journal that it shows.
+            let file = OpenOptions::new().create(true).write(true).truncate(true).mode(0o600).open(path);
+            file.and_then(|mut file| file.write_all(page.as_bytes())).map_err(failed)?;
             output.say(&format!("Wrote {}.", path.display()));
             return Ok(ExitStatus::Done);
         }

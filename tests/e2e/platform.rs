@@ -50,9 +50,10 @@ fn rejected_manifest_fails_the_plan(lab: &Lab) {
     let changed = lab.kubectl("cp1", &format!("{pod}2 --dry-run=client -o yaml")).success();
     let file = lab.folder().join("shop/once.yaml");
     fs::write(&file, changed).expect("written");
-    let plan = lab.kbootstrap(&["plan", &lab.inventory().display().to_string()]);
+    let plan = lab.kbootstrap(&["plan", "-vv", &lab.inventory().display().to_string()]);
     assert!(plan.code == Some(1) && plan.stdout.contains("The API server rejects 1 manifest."), "{plan}");
-    assert!(plan.stdout.contains("pod updates may not change") && !plan.stdout.contains("hunter2"), "{plan}");
+    assert!(plan.stdout.contains("pod updates may not change") && plan.stderr.contains("/pods/once"), "{plan}");
+    assert!(!plan.stdout.contains("hunter2") && !plan.stderr.contains("hunter2"), "{plan}");
     fs::remove_file(file).expect("removed");
 }
 

@@ -25,8 +25,12 @@ impl fmt::Display for Difference {
         if self.path.split(['.', '[', ']']).any(mask::is_secret) {
             return write!(f, "{}: another value", self.path);
         }
-        let show = |value: &Option<Value>| value.as_ref().map_or_else(|| String::from("nothing"), short);
-        write!(f, "{}: found {}, wanted {}", self.path, show(&self.found), show(&self.wanted))
+        let [found, wanted] =
+            [&self.found, &self.wanted].map(|value| value.as_ref().map_or_else(|| "nothing".into(), shown));
+        // Long values, such as images, often differ only at their ends.
+        let same = found.chars().zip(wanted.chars()).take_while(|(a, b)| a == b).count();
+        let skip = same.saturating_sub(LONGEST / 2);
+        write!(f, "{}: found {}, wanted {}", self.path, short(&found, skip), short(&wanted, skip))
     }
 }
 
@@ -148,19 +152,23 @@ fn same_scalar(a: &Value, b: &Value, quantity: bool) -> bool {
     }
 }
 
-/// A value in at most 80 characters.
-fn short(value: &Value) -> String {
-    let text = match value {
-        Value::String(text) => text.clone(),
+/// A value as text, without passwords.
+fn shown(value: &Value) -> String {
+    match value {
+        Value::String(text) => mask::line(text),
         Value::Object(map) => Map::len(map).to_string() + " fields",
-        other => other.to_string(),
-    };
-    let text = mask::line(&text);
-    let mut short: String = text.chars().take(80).flat_map(char::escape_debug).collect();
-    if text.chars().count() > 80 {
-        short.push('…');
+        other => mask::line(&other.to_string()),
     }
-    short
+}
+
+/// How many characters of a value are shown.
+const LONGEST: usize = 160;
+
+/// A part of the text, on one line.
+fn short(text: &str, skip: usize) -> String {
+    let dots = |is_cut: bool| if is_cut { "…" } else { "" };
+    let part: String = text.chars().skip(skip).take(LONGEST).flat_map(char::escape_debug).collect();
+    format!("{}{part}{}", dots(skip > 0), dots(text.chars().count() > skip + LONGEST))
 }
 
 #[cfg(test)]
@@ -269,5 +277,13 @@ mod tests {
             shown,
             ["extraArgs[client-secret].value: another value", "url: found https://host, wanted https://***@host"]
         );
+    }
+
+    #[test]
+    fn long_values_are_shown_where_they_differ() {
+        let image = |tag: &str| json!({"image": format!("{}:{tag}", "a".repeat(500))});
+        let shown = differences(&image("2"), &image("1"))[0].to_string();
+        let end = "a".repeat(LONGEST / 2 - 1);
+        assert_eq!(shown, format!("image: found …{end}:1, wanted …{end}:2"));
     }
 }

@@ -134,7 +134,9 @@ impl Init {
             _ => NewInventory { machines: self.machines.iter().map(machine).collect(), ..NewInventory::default() },
         };
         let mut given = BTreeSet::new();
-        if let Some(again) = self.machines.iter().find(|machine| !given.insert((&machine.address, machine.port))) {
+        if let Some(again) =
+            self.machines.iter().find(|machine| !given.insert((&machine.address, machine.port.unwrap_or(22))))
+        {
             let error = self.failed(format!("{} is given twice", again.address));
             return Err(error.hint("pass each machine once").exit(ExitStatus::Usage));
         }

@@ -61,7 +61,7 @@ fn nothing_is_overwritten_or_guessed() {
         ("init --from multipass import/k0sctl.yaml", "it has no running VMs"),
         ("init --from ansible nowhere.ini", "No such file"),
         ("init --from ansible import/kubespray.ini 10.0.0.1", "cannot be used with"),
-        ("init 10.0.0.1 root@10.0.0.1", "10.0.0.1 is given twice"),
+        ("init 10.0.0.1 root@10.0.0.1:22", "10.0.0.1 is given twice"),
         ("init 10.0.0.1:ssh", "`ssh` is not a port number"),
         ("init", "required"),
     ] {

@@ -51,6 +51,7 @@ pub fn client(link: Arc<Link>, conf: &AdminConf) -> Result<Client, KubeError> {
         .build::<_, Body>(connector);
     let base = Uri::from_static("https://kubernetes:6443");
     let asked = service_fn(move |request: http::Request<Body>| {
+        tracing::debug!("{} {}", request.method(), request.uri().path());
         let (what, answer) = (request.method().to_string(), hyper.request(request));
         async move {
             match tokio::time::timeout(ANSWER, answer).await {

@@ -228,9 +228,8 @@ pub fn main() -> ExitStatus {
 /// Logs warnings to standard error, and more with `--verbose`. `KBOOTSTRAP_LOG` overrides this with a filter of
 /// `tracing-subscriber`.
 fn log(verbose: u8) {
-    // Of the API client, only the requests: it also logs answers, which may quote Secrets.
-    let level =
-        ["kbootstrap=warn", "kbootstrap=info", "kbootstrap=debug,kube_client::client::builder=debug,russh=info"];
+    // Not the crate `kube`: it logs the API server's answers, which may quote Secrets.
+    let level = ["kbootstrap=warn", "kbootstrap=info", "kbootstrap=debug,russh=info"];
     let default = level[usize::from(verbose).min(level.len() - 1)];
     let filter = tracing_subscriber::EnvFilter::try_from_env("KBOOTSTRAP_LOG")
         .unwrap_or_else(|_| tracing_subscriber::EnvFilter::new(default));

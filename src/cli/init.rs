@@ -227,7 +227,7 @@ impl Init {
         // Cloud images don't let root log in.
         let lacks_user = self.machines.iter().find(|machine| machine.user.is_none());
         let or_user = |hint: &str| match lacks_user.filter(|_| hint.contains("root can log in")) {
-            Some(Machine { address, .. }) => format!("{hint}. For another user than root, write ubuntu@{address}"),
+            Some(Machine { address, .. }) => format!("{hint}. For a user other than root, write ubuntu@{address}"),
             None => hint.to_owned(),
         };
         Err(match first_hint {

@@ -35,7 +35,7 @@ pub struct Ssh {
     #[arg(long, short = 'L', value_name = "PORT:HOST:PORT", conflicts_with = "command")]
     forward: Vec<String>,
 
-    /// Run the command in a terminal, as top or an editor need
+    /// Run the command in a terminal, for example an editor
     #[arg(long, short = 't')]
     tty: bool,
 

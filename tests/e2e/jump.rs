@@ -45,7 +45,7 @@ fn only_the_reviewed_plan_of_a_pull_request_runs(lab: &Lab, inventory: &str) {
     let (comment, reviewed) = planned(lab, inventory);
     assert!(comment.contains("tier: absent") && comment.contains("- debug: true"), "{comment}");
     // The file is rewritten either way, but nobody has agreed to lose this line.
-    lab.ssh("w1", "echo '# hotfix' | sudo tee -a /etc/crictl.yaml").success();
+    lab.kbootstrap(&["ssh", "-f", inventory, "w1", "echo '# hotfix' | sudo tee -a /etc/crictl.yaml"]).success();
     up(&reviewed).failure(1);
 
     let (_, reviewed) = planned(lab, inventory);

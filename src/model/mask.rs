@@ -81,6 +81,11 @@ mod tests {
             ("password = \"S3C\\\"RET\" # x", "password = ***"),
             ("login = { username = \"me\", password = 'SECRET' }", "login = { username = \"me\", password = ***"),
             ("  \"Authorization\": \"Basic SECRET\",", "  \"Authorization\": ***"),
+            ("auth = { username = \"me\", password = 'SECRET', identitytoken = \"SECRET\" }", "auth = ***"),
+            // Passwords with both kinds of quotes in TOML, and with an apostrophe in YAML.
+            ("password = \"\"\"S\"E'CRET\"\"\"", "password = ***"),
+            ("password: 'S''ECRET'", "password: ***"),
+            ("Authorization = [\"SECRET\", \"SECRET\"] # x", "Authorization = ***"),
             ("REGISTRY_TOKEN=SEC,RET", "REGISTRY_TOKEN=***"),
             ("export DB_PASS=SECRET", "export DB_PASS=***"),
             ("AWS_SECRET_ACCESS_KEY=SECRET", "AWS_SECRET_ACCESS_KEY=***"),

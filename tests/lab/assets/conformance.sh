@@ -1,15 +1,11 @@
 # conformance.sh VERSION: conformance tests of Kubernetes, and the images that they start.
-# uses: go.sh kubernetes.sh image.sh image.py
+# uses: go.sh kubernetes-module.sh image.sh image.py
 (
-  # kubernetes.sh prepares a module in which every package of Kubernetes builds. Its own programs aren't needed here.
-  go() { [ "$1" = build ] || command go "$@"; }
-  . "$(dirname "$0")/kubernetes.sh" "$1"
-  unset -f go
+  version=$1 packages=(k8s.io/kubernetes/test/images/agnhost)
+  . "$(dirname "$0")/kubernetes-module.sh"
   cp -r "$(dirname "$0")/conformance" .
-  # The same tag as in kubernetes.sh, to reuse what it has compiled.
-  export GOFLAGS="$GOFLAGS -tags=providerless"
   go test -c -vet=off -trimpath -ldflags "-s -w $flags" -o "$OUT/e2e.test" ./conformance
-  go_install "" k8s.io/kubernetes/test/images/agnhost
+  go_install "" "${packages[@]}"
 )
 . "$(dirname "$0")/image.sh"
 

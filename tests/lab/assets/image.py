@@ -4,14 +4,18 @@ images share are there once. Equal input gives equal digests.
 
 Layers are not compressed: reading and unpacking them is what tests wait for, on five nodes that share two cores."""
 import argparse
+import functools
 import hashlib
 import json
 import os
+import struct
 import sys
 import tarfile
 
 CREATED = "2025-06-17T00:00:00Z"
 OCI = "application/vnd.oci.image."
+# What `setcap cap_net_bind_service=+ep` stores.
+LOW_PORTS = {"SCHILY.xattr.security.capability": struct.pack("<5I", 0x02000001, 1 << 10, 0, 0, 0).decode()}
 
 
 class Store:
@@ -65,7 +69,7 @@ def tar_of_folder(tar, folder):
             tar.add(path, os.path.relpath(path, folder), recursive=False, filter=neutral)
 
 
-def tar_of_files(tar, files):
+def tar_of_files(tar, files, headers):
     made = set()
     for pair in files:
         source, target = pair.split("=", 1)
@@ -79,7 +83,7 @@ def tar_of_files(tar, files):
                 tar.addfile(info)
         tar.inodes.clear()
         info = neutral(tar.gettarinfo(source, "/".join(parts)))
-        info.mode = 0o755
+        info.mode, info.pax_headers = 0o755, headers
         with open(source, "rb") as file:
             tar.addfile(info, file)
 
@@ -92,6 +96,7 @@ def main():
     p.add_argument("--entrypoint", default=[], type=str.split)
     p.add_argument("--cmd", default=[], type=str.split)
     p.add_argument("--user", default="")
+    p.add_argument("--low-ports", action="store_true", help="the files may bind ports below 1024")
     p.add_argument("files", nargs="*", help="SOURCE=TARGET, together the topmost layer")
     a = p.parse_intermixed_args()
     repository, tag = a.image.rsplit(":", 1)
@@ -99,7 +104,8 @@ def main():
     os.makedirs(store.blobs, exist_ok=True)
 
     layers = []
-    for fill, content in [(tar_of_folder, b) for b in a.base] + [(tar_of_files, a.files)] * bool(a.files):
+    top = functools.partial(tar_of_files, headers=LOW_PORTS if a.low_ports else {})
+    for fill, content in [(tar_of_folder, b) for b in a.base] + [(top, a.files)] * bool(a.files):
         path = os.path.join(store.blobs, "new")
         with tarfile.open(path, "w", format=tarfile.PAX_FORMAT) as tar:
             fill(tar, content)

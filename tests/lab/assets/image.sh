@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Sourced by the recipes that create container images, in $OUT/images: the storage of a registry. registry.k8s.io and
-# docker.io are one registry here, because no name stands for two images.
+# Sourced by the recipes that create container images, in $OUT/images: the storage of a registry. All public
+# registries are one registry here, because no name stands for two images.
 work=$(mktemp -d "$OUT/.work.XXXX")
 trap 'rm -rf "$work"' EXIT
 image() { python3 "$(dirname "$0")/image.py" "$OUT/images" "$@"; }
@@ -15,10 +15,11 @@ echo 'hosts: files dns' > "$base/etc/nsswitch.conf"
 # shellcheck disable=SC2034  # used by recipes
 network=(--base "$base" --base "$ASSET_LAYERS/busybox" --base "$ASSET_LAYERS/network")
 
-# etcd_image VERSION: without a shell, like the real one.
+# etcd_image VERSION: Kubernetes built the images up to 3.5.21 and 3.6.4 itself, without etcdutl (cluster/images/etcd in its
+# source). Later ones are etcd's own.
 etcd_image() {
-  local programs=ASSET_ETCD_${1//./_}
-  programs=${!programs}
-  image "etcd:$1-0" --base "$base" \
-    "$programs/etcd=/usr/local/bin/etcd" "$programs/etcdctl=/usr/local/bin/etcdctl" "$programs/etcdutl=/usr/local/bin/etcdutl"
+  local programs=ASSET_ETCD_${1//./_} program files=()
+  for program in etcd etcdctl etcdutl; do files+=("${!programs}/$program=/usr/local/bin/$program"); done
+  case $1 in 3.5.? | 3.5.1? | 3.5.2[01] | 3.6.[0-4]) unset 'files[2]' ;; esac
+  image "etcd:$1-0" --base "$base" "${files[@]}"
 }

@@ -1,44 +1,18 @@
-# kubernetes.sh VERSION [PACKAGE…]: the seven programs of one Kubernetes version, and further packages of its module. If the
-# module of that patch isn't published, an older patch gets its name.
-# uses: go.sh
+# kubernetes.sh VERSION [prebuilt]: the seven programs of one Kubernetes version. conda-forge has some versions prebuilt, which
+# saves ten minutes each if this machine has micromamba.
+# uses: go.sh kubernetes-module.sh
 version=$1
-shift
-. "$(dirname "$0")/go.sh"
-minor=$(cut -d. -f2 <<< "$version")
+programs=(kubeadm kubelet kubectl kube-apiserver kube-controller-manager kube-scheduler kube-proxy)
 
-programs=()
-for p in kubeadm kubelet kubectl kube-apiserver kube-controller-manager kube-scheduler kube-proxy; do
-  programs+=("k8s.io/kubernetes/cmd/$p")
-done
-for p in "$@"; do programs+=("k8s.io/kubernetes/$p"); done
+if [ "${2-}" = prebuilt ] && command -v micromamba > /dev/null; then
+  # Everything stays in this folder. Only the kubelet needs a library, and the nodes have it.
+  micromamba create --quiet --yes --no-deps --root-prefix "$OUT/.conda" --prefix "$OUT/.conda/kubernetes" \
+    --override-channels --channel conda-forge kubernetes-{server,node,client}"==$version"
+  for program in "${programs[@]}"; do cp "$OUT/.conda/kubernetes/bin/$program" "$OUT/"; done
+  rm -rf "$OUT/.conda"
+  exit
+fi
 
-# The module k8s.io/kubernetes replaces its staging modules by folders that its zip does not hold. A module of our own
-# requires it, and replaces each of them by its published twin (v1.30.14 -> v0.30.14).
-read -r _ published <<< "$(nearest_patch k8s.io/kubernetes "v1.$minor" "${version##*.}")"
-source=$(module_source "k8s.io/kubernetes@$published")
-use_toolchain "$source"
-staging=$(grep -oE '^(replace)?[[:space:]]*k8s.io/[a-z-]+ => ./staging' "$source/go.mod" | grep -oE 'k8s.io/[a-z-]+')
-versions=$(cd "$work" && xargs -P 8 -I{} bash -c "nearest_patch {} v0.$minor ${version##*.}" <<< "$staging")
-{
-  echo "module lab/kubernetes"
-  grep -E '^(go|godebug|toolchain) ' "$source/go.mod"
-  sed -n '/^godebug (/,/^)/p' "$source/go.mod"
-  echo "require k8s.io/kubernetes $published"
-  while read -r module v; do echo "replace $module => $module $v"; done <<< "$versions"
-} > "$work/go.mod"
-cp "$source/go.sum" "$work/"
-{
-  echo "package tools"
-  printf 'import _ "%s"\n' "${programs[@]}"
-} > "$work/tools.go"
-
-flags=
-for p in k8s.io/component-base/version k8s.io/client-go/pkg/version; do
-  flags+=" -X $p.gitVersion=v$version -X $p.gitMajor=1 -X $p.gitMinor=$minor"
-  flags+=" -X $p.gitTreeState=clean -X $p.gitCommit=lab -X $p.buildDate=2025-06-17T00:00:00Z"
-done
-cd "$work"
-# The cloud providers of old would be a third of the work, and no lab has a cloud.
-GOFLAGS="$GOFLAGS -tags=providerless" go_install "$flags" "${programs[@]}"
-echo "built from $published; staging modules of an older patch:"
-grep -v " v0.$minor.${version##*.}\$" <<< "$versions" || echo none
+packages=("${programs[@]/#/k8s.io/kubernetes/cmd/}")
+. "$(dirname "$0")/kubernetes-module.sh"
+go_install "$flags" "${packages[@]}"

@@ -1,7 +1,7 @@
-# release.sh VERSION ETCD COREDNS PAUSE CRI-TOOLS KUBERNETES-CNI: everything that belongs to one version of Kubernetes: its
-# images, and a signed repository with the layout and the packages of pkgs.k8s.io.
+# release.sh VERSION ETCD COREDNS PAUSE CRI-TOOLS KUBERNETES-CNI [REVISION]: everything that belongs to one version of
+# Kubernetes: its images, and a signed repository with the layout and the packages of pkgs.k8s.io.
 # uses: image.sh image.py
-version=$1 etcd=$2 coredns=$3 pause=$4 cri_tools=$5 cni=$6
+version=$1 etcd=$2 coredns=$3 pause=$4 cri_tools=$5 cni=$6 revision=${7:-1.1}
 . "$(dirname "$0")/image.sh"
 minor=${version%.*}
 programs=ASSET_KUBERNETES_${version//./_}
@@ -16,7 +16,8 @@ gcc -Os -s -static -DVERSION="\"$pause\"" -o "$work/pause" "$(dirname "$0")/rele
 image "pause:$pause" --entrypoint /pause --user 65535:65535 "$work/pause=/pause"
 # Only some versions of CoreDNS are built. The others are the oldest one with another tag.
 dns=ASSET_COREDNS_${coredns//./_}
-image "coredns/coredns:v$coredns" --base "$base" --entrypoint /coredns "${!dns:-$ASSET_TOOLS}/coredns=/coredns"
+image "coredns/coredns:v$coredns" --base "$base" --entrypoint /coredns --user 65532:65532 --low-ports \
+  "${!dns:-$ASSET_TOOLS}/coredns=/coredns"
 
 repository=$OUT/pkgs/core:/stable:/v$minor/deb
 mkdir -p "$repository/amd64"
@@ -45,10 +46,18 @@ cp "$(dirname "$0")/release/10-kubeadm.conf" "$work/kubeadm/$system/kubelet.serv
 for p in kubeadm kubectl kubelet; do cp "$programs/$p" "$work/$p/usr/bin/"; done
 cp "$ASSET_TOOLS/crictl" "$work/cri-tools/usr/bin/"
 cp "$ASSET_LAYERS"/cni/* "$work/kubernetes-cni/opt/cni/bin/"
-pack kubeadm "$version-1.1" "cri-tools (>= 1.30.0)"
-pack kubectl "$version-1.1" "libc6"
-pack kubelet "$version-1.1" \
-  "iptables (>= 1.4.21), kubernetes-cni (>= 1.2.0), iproute2, mount, util-linux, ethtool, conntrack, ebtables, socat"
+# The published packages have these placeholders and settings, and fewer dependencies from 1.32.
+for file in kubelet/{etc/kubernetes/manifests,var/lib/kubelet}/.kubelet-keep kubernetes-cni/etc/cni/net.d/.kubernetes-cni-keep; do
+  install -D -m 644 /dev/null "$work/$file"
+done
+mkdir -p "$work"/kubelet/{etc/default,DEBIAN}
+echo KUBELET_EXTRA_ARGS= > "$work/kubelet/etc/default/kubelet"
+echo /etc/default/kubelet > "$work/kubelet/DEBIAN/conffiles"
+for_kubeadm=libc6 for_kubelet="iptables (>= 1.4.21), kubernetes-cni (>= 1.2.0), mount, util-linux"
+if ((${minor#1.} < 32)); then for_kubeadm="cri-tools (>= 1.30.0)" for_kubelet+=", iproute2, ethtool, conntrack"; fi
+pack kubeadm "$version-$revision" "$for_kubeadm"
+pack kubectl "$version-$revision" libc6
+pack kubelet "$version-$revision" "$for_kubelet"
 pack cri-tools "$cri_tools-1.1" libc6
 pack kubernetes-cni "$cni-1.1" libc6
 

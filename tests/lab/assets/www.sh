@@ -1,13 +1,13 @@
-# www.sh: the nodes' mirror of Debian's packages.
+# www.sh: the nodes' mirror of Debian's packages, and a newer containerd.
 # Hard links: it is all on one file system, and none of it ever changes.
 cp -al "$ASSET_MIRROR" "$OUT/debian"
-cp -l "$ASSET_OLDER_CONTAINERD"/*.deb "$OUT/debian/"
+cp -l "$ASSET_CONTAINERD"/*.deb "$OUT/debian/"
 cp "$ASSET_KEYS/fingerprint" "$OUT/fingerprint"
 
 # An index of both. Those that are linked are the mirror's own.
 cd "$OUT/debian"
 rm Packages Packages.gz Release
-cat "$ASSET_MIRROR/Packages" "$ASSET_OLDER_CONTAINERD/Packages" > Packages
+cat "$ASSET_MIRROR/Packages" "$ASSET_CONTAINERD/Packages" > Packages
 gzip -k Packages
 apt-ftparchive -o APT::FTPArchive::Release::Origin=lab -o APT::FTPArchive::Release::Suite=stable release . > "$OUT/Release"
 mv "$OUT/Release" Release

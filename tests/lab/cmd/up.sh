@@ -25,7 +25,7 @@ Boots the nodes cp1… and w1…, and waits for SSH. If the lab's assets don't e
   --strict-sources      drop packets that don't have the sending node's source address, as clouds do
   --disk SIZE           size of each node's disk (default 20G); only used blocks take up space
   --restore NAME        boot from disks that `lab save NAME` saved, with the nodes of that lab
-  --kubernetes VERSION  version in the inventory (default 1.30.14)
+  --kubernetes VERSION  version in the inventory (default 1.30.3)
   --owner PID           let `lab down --orphans` delete the lab when this process has ended
 
 Variants:
@@ -33,7 +33,7 @@ HELP
   summarize_variants
 }
 
-control_planes=3 workers=2 subnets=1 strict=0 disk=20G restore='' kubernetes=1.30.14 owner='' variants=()
+control_planes=3 workers=2 subnets=1 strict=0 disk=20G restore='' kubernetes=1.30.3 owner='' variants=()
 declare -A vms=()
 parse_id "$@"
 set -- "${ARGS[@]}"

@@ -20,7 +20,7 @@ releases() {
   local name folder
   for name in "${ASSET_NAMES[@]}"; do
     folder=$LAB_CACHE/$name-${ASSET_DIGEST[$name]}/$1
-    case $name in release-* | platform | metallb | traefik | cert-manager | conformance | vm*) [ ! -d "$folder" ] || echo "$folder" ;; esac
+    case $name in release-* | image-* | platform | metallb | traefik | cert-manager | conformance | vm*) [ ! -d "$folder" ] || echo "$folder" ;; esac
   done
 }
 

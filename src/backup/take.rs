@@ -15,6 +15,7 @@ use crate::{
         ca::CaDigest,
         etcd::EtcdLayout,
         hex::Hex,
+        image::ImageRepository,
         name::ClusterName,
         node::NodeSpec,
         version::KubeVersion,
@@ -39,6 +40,7 @@ pub struct Taken<'a> {
     pub kubernetes: KubeVersion,
     pub node: &'a NodeSpec,
     pub etcd: EtcdLayout,
+    pub images: &'a ImageRepository,
     /// RFC 3339.
     pub at: String,
     /// Unique among backups.
@@ -137,7 +139,7 @@ fn prepare(taken: &Taken<'_>) -> String {
         include_str!("take/prepare.sh"),
         &[("kb_drafts", &DRAFTS), ("kb_new", &format!("{DRAFTS}/{}", taken.name))],
     );
-    [snapshot::parts(taken.etcd, taken.node), prepare].join("\n")
+    shell::with_library(&[snapshot::parts(taken.etcd, taken.images, taken.node), prepare].join("\n"))
 }
 
 /// Lets the node sign the manifest, so that the CA's key stays there.
@@ -183,6 +185,7 @@ mod tests {
             kubernetes: KubeVersion::new(30, 14),
             node: &node,
             etcd: EtcdLayout::Stacked,
+            images: &ImageRepository::default(),
             at: String::new(),
             name: "20261121-190000-abcd".into(),
             recipients: &[],

@@ -132,6 +132,7 @@ impl Take {
             kubernetes: spec.kubernetes(),
             node,
             etcd,
+            images: &spec.image_repository,
             at: now.format(&Rfc3339).expect("the current time can be formatted"),
             name: format!("{}-{:04x}", stamp(now), rand::random::<u16>()),
             recipients: &recipients,

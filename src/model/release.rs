@@ -25,20 +25,19 @@ struct Row {
 ///
 /// The last row of a minor version also applies to patches that are released later.
 ///
-/// Some versions get a newer etcd than kubeadm's own. Before etcd 3.6 (Kubernetes 1.34), every member must have run 3.5.26 or newer,
-/// or removed members can come back (<https://etcd.io/blog/2025/zombie_members_upgrade/>; etcd's upgrade guide now recommends
-/// 3.5.32). Before etcd 3.7 (Kubernetes 1.37), every member must run 3.6.11 or newer (etcd's upgrade guide). And no upgrade may lead
-/// to an older etcd: 1.31.14 already has 3.5.24.
+/// Some versions get a newer etcd than kubeadm's own. The images up to 3.5.21 and 3.6.4 have no etcdutl, which checks and restores
+/// snapshots (`cluster/images/etcd` in Kubernetes' source). Before etcd 3.6 (Kubernetes 1.34), every member must have run 3.5.26
+/// or newer, or removed members can come back (<https://etcd.io/blog/2025/zombie_members_upgrade/>; etcd's upgrade guide now
+/// recommends 3.5.32). Before etcd 3.7 (Kubernetes 1.37), every member must run 3.6.11 or newer (etcd's upgrade guide). And no
+/// upgrade may lead to an older etcd.
 const TABLE: &[Row] = &[
-    row(30, 0..=4, "3.5.12-0", "v1.11.1", "3.9"),
-    row(30, 5..=14, "3.5.15-0", "v1.11.3", "3.9"),
-    row(31, 0..=0, "3.5.15-0", "v1.11.1", "3.10"),
-    row(31, 1..=13, "3.5.15-0", "v1.11.3", "3.10"),
-    row(31, 14..=14, "3.5.24-0", "v1.11.3", "3.10"),
+    row(30, 0..=4, "3.5.24-0", "v1.11.1", "3.9"),
+    row(30, 5..=14, "3.5.24-0", "v1.11.3", "3.9"),
+    row(31, 0..=0, "3.5.24-0", "v1.11.1", "3.10"),
+    row(31, 1..=14, "3.5.24-0", "v1.11.3", "3.10"),
     row(32, 0..=13, "3.5.24-0", "v1.11.3", "3.10"),
     row(33, 0..=13, "3.5.34-0", "v1.12.0", "3.10"),
-    row(34, 0..=1, "3.6.4-0", "v1.12.1", "3.10.1"),
-    row(34, 2..=13, "3.6.5-0", "v1.12.1", "3.10.1"),
+    row(34, 0..=13, "3.6.5-0", "v1.12.1", "3.10.1"),
     row(35, 0..=12, "3.6.6-0", "v1.13.1", "3.10.1"),
     row(36, 0..=8, "3.6.16-0", "v1.14.2", "3.10.2"),
     row(37, 0..=3, "3.7.0-0", "v1.14.6", "3.10.2"),
@@ -81,7 +80,7 @@ impl FromStr for Minor {
 pub struct Release {
     /// The Kubernetes version.
     pub kubernetes: KubeVersion,
-    /// Tag of the etcd image, such as `3.5.15-0`.
+    /// Tag of the etcd image, such as `3.5.24-0`.
     pub etcd: &'static str,
     /// Tag of the CoreDNS image, such as `v1.11.3`.
     pub coredns: &'static str,
@@ -253,9 +252,18 @@ mod tests {
     }
 
     #[test]
+    fn every_image_of_etcd_has_etcdutl() {
+        for version in Release::known() {
+            let tag = Release::of(version).unwrap().etcd;
+            let numbers: Vec<u32> = tag.split(['.', '-']).map(|part| part.parse().unwrap()).collect();
+            assert!(!matches!(numbers[..], [3, 5, ..23, _] | [3, 6, ..5, _]), "{version} has etcd {tag}");
+        }
+    }
+
+    #[test]
     fn component_versions_of_1_30_14() {
         let release = release("1.30.14");
-        assert_eq!((release.etcd, release.coredns, release.pause), ("3.5.15-0", "v1.11.3", "3.9"));
+        assert_eq!((release.etcd, release.coredns, release.pause), ("3.5.24-0", "v1.11.3", "3.9"));
         assert_eq!(release.package_version(), "1.30.14-1.1");
     }
 
@@ -276,7 +284,7 @@ mod tests {
                 "registry.k8s.io/kube-apiserver:v1.30.14",
                 "registry.k8s.io/kube-controller-manager:v1.30.14",
                 "registry.k8s.io/kube-scheduler:v1.30.14",
-                "registry.k8s.io/etcd:3.5.15-0"
+                "registry.k8s.io/etcd:3.5.24-0"
             ]
         );
     }

@@ -98,7 +98,7 @@ pub fn before_init(context: &Context<'_>) -> String {
             ("kb_owner", &owner),
         ],
     );
-    create + "\n"
+    render::snapshot::etcdutl(&context.spec.image_repository) + &create + "\n"
 }
 
 /// Shell code for after init: deletes the Node objects of the old control planes, restarts the pod network on the

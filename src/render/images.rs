@@ -1,7 +1,7 @@
 //! The images that a node needs.
 
 use crate::model::cluster::ClusterSpec;
-use crate::model::image::ImageRef;
+use crate::model::image::{ImageRef, ImageRepository};
 use crate::model::node::NodeSpec;
 use crate::render::{network, static_pods::Component};
 
@@ -15,6 +15,9 @@ pub fn of(spec: &ClusterSpec, node: &NodeSpec) -> Vec<ImageRef> {
     images.iter_mut().filter(|image| **image == ours).for_each(|image| *image = theirs.clone());
     if spec.witness.as_ref() == Some(&node.name) {
         images.push(theirs);
+    }
+    if node.is_control_plane() && (0..5).any(|patch| etcd_tag(spec) == format!("3.6.{patch}-0")) {
+        images.push(etcdutl(&spec.image_repository));
     }
     images
 }
@@ -31,6 +34,11 @@ pub fn of_component(spec: &ClusterSpec, component: Component) -> ImageRef {
 pub fn etcd_tag(spec: &ClusterSpec) -> &str {
     let local = spec.overrides.cluster.get("etcd").and_then(|etcd| etcd.get("local"));
     local.and_then(|local| local.get("imageTag")?.as_str()).unwrap_or(spec.release.etcd)
+}
+
+/// The first image of etcd 3.6 that has etcdutl. Earlier ones have nothing that can check or restore a snapshot.
+pub fn etcdutl(repository: &ImageRepository) -> ImageRef {
+    repository.image("etcd", "3.6.5-0")
 }
 
 /// The image for the health check's pods: agnhost, which Kubernetes' own tests use (2.47 with 1.30).
@@ -73,6 +81,16 @@ mod tests {
         let spec = sample::cluster();
         insta::assert_snapshot!("images_control_plane", shown(&spec, 0));
         insta::assert_snapshot!("images_worker", shown(&spec, 4));
+    }
+
+    #[test]
+    fn early_etcd_3_6_needs_a_second_image() {
+        let mut spec = sample::cluster();
+        for (tag, images) in [("3.5.15-0", 1), ("3.6.4-0", 2), ("3.6.5-0", 1), ("3.6.16-0", 1)] {
+            spec.overrides.cluster.insert("etcd".into(), serde_json::json!({"local": {"imageTag": tag}}));
+            assert_eq!(shown(&spec, 0).matches("/etcd:").count(), images, "{tag}");
+            assert!(!shown(&spec, 4).contains("/etcd:"));
+        }
     }
 
     #[test]

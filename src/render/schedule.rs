@@ -67,9 +67,14 @@ pub fn script(spec: &ClusterSpec, node: &NodeSpec, schedule: &Schedule) -> Strin
             ("kb_keep", &schedule.keep),
         ],
     );
-    let mut parts = vec![etcd::credentials(spec.etcd), snapshot::parts(spec.etcd, node), snapshot::sign(), back_up];
+    let mut parts = vec![
+        etcd::credentials(spec.etcd),
+        snapshot::parts(spec.etcd, &spec.image_repository, node),
+        snapshot::sign(),
+        back_up,
+    ];
     parts.extend(spec.backup.s3.as_ref().map(|s3| proxy::exports(spec) + &send(s3, node)));
-    ["#!/bin/sh\n", HEADER, &parts.join("\n"), "\n"].concat()
+    ["#!/bin/sh\n", HEADER, &shell::with_library(&parts.join("\n")), "\n"].concat()
 }
 
 /// The part of the script that uploads archives.

@@ -1,10 +1,11 @@
 //! Shell scripts that take and verify an etcd snapshot with a control plane's own member, and prepare all parts of a backup.
 
-use super::{etcd, s3};
+use super::{etcd, images, s3};
 use crate::{
     model::{
         backup::{MANIFEST, SIGNATURE, SIGNER},
         etcd::EtcdLayout,
+        image::ImageRepository,
         node::NodeSpec,
     },
     shell,
@@ -21,14 +22,20 @@ pub fn draft(etcd: EtcdLayout) -> String {
     format!("{}/kbootstrap-snapshot.db", etcd.data_folder())
 }
 
+/// Defines the function `kb_etcdutl`, which works with every image of etcd. It expects the function `kb_tool`.
+pub fn etcdutl(repository: &ImageRepository) -> String {
+    shell::file(include_str!("snapshot/etcdutl.sh"), &[("kb_etcdutl_image", &images::etcdutl(repository))]) + "\n"
+}
+
 /// Creates a verified snapshot in `$kb_new/etcd.db` with the node's own member. `$kb_new` must be a folder on the disk of etcd's
 /// data that only root can read.
-pub fn take(etcd: EtcdLayout, node: &NodeSpec) -> String {
+pub fn take(etcd: EtcdLayout, repository: &ImageRepository, node: &NodeSpec) -> String {
     let unit = match etcd {
         EtcdLayout::Stacked => "",
         EtcdLayout::Service => etcd::UNIT_PATH,
     };
     etcd::credentials(etcd)
+        + &etcdutl(repository)
         + &shell::file(
             include_str!("snapshot/take.sh"),
             &[
@@ -42,9 +49,9 @@ pub fn take(etcd: EtcdLayout, node: &NodeSpec) -> String {
 
 /// Defines the function `kb_prepare_parts`, which creates all parts of a backup in `$kb_new`, an empty folder that only root
 /// can read.
-pub fn parts(etcd: EtcdLayout, node: &NodeSpec) -> String {
+pub fn parts(etcd: EtcdLayout, repository: &ImageRepository, node: &NodeSpec) -> String {
     let excluded = s3::KEY_PATH.trim_start_matches('/');
-    shell::function("kb_take_snapshot", &take(etcd, node))
+    shell::function("kb_take_snapshot", &take(etcd, repository, node))
         + &shell::file(
             include_str!("snapshot/parts.sh"),
             &[("kb_data", &etcd.data_folder()), ("kb_excluded", &excluded)],
@@ -60,16 +67,4 @@ pub fn sign() -> String {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::{model::net::Families, render::sample};
-
-    /// Unlike curl, etcdctl doesn't try both loopback addresses.
-    #[test]
-    fn etcdctl_connects_to_where_the_member_listens() {
-        let mut node = sample::cluster().nodes.remove(0);
-        assert!(take(EtcdLayout::Stacked, &node).contains("https://127.0.0.1:2379"));
-        node.node_ips = Families::one("fd00::11".parse().unwrap());
-        assert!(take(EtcdLayout::Stacked, &node).contains("https://[::1]:2379"));
-    }
-}
+mod tests;

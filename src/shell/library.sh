@@ -47,6 +47,14 @@ kb_flushing() {
   return "$kb_result"
 }
 
+# kb_quietly COMMAND…: shows the command's output only if it fails.
+kb_quietly() (
+  kb_output=$("$@" 2>&1) || {
+    printf '%s\n' "$kb_output" >&2
+    exit 1
+  }
+)
+
 # kb_new_aside [SUFFIX]: creates a folder for files that are about to be replaced, and sets $kb_aside to it.
 # kbootstrap never deletes it.
 kb_new_aside() {

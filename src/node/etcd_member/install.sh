@@ -15,9 +15,9 @@ if [ ! -x "$kb_programs/etcd" ]; then
   rm -rf "$kb_programs.part"
   # shellcheck disable=SC2174 # Everyone may read the parent folders, too.
   mkdir -p -m 755 "$kb_programs.part"
-  for kb_program in etcd etcdctl etcdutl; do
-    install -m 755 "$kb_root/usr/local/bin/$kb_program" "$kb_programs.part/"
-  done
+  install -m 755 "$kb_root/usr/local/bin/etcd" "$kb_root/usr/local/bin/etcdctl" "$kb_programs.part/"
+  # Older images don't have it.
+  [ ! -e "$kb_root/usr/local/bin/etcdutl" ] || install -m 755 "$kb_root/usr/local/bin/etcdutl" "$kb_programs.part/"
   find "$kb_programs.part" -exec sync {} +
   mv -T "$kb_programs.part" "$kb_programs"
 fi

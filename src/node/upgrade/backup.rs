@@ -23,7 +23,10 @@ pub fn backup(from: KubeVersion, to: KubeVersion, context: &Context<'_>) -> Op {
 pub fn keep(name: &str, check: &str, context: &Context<'_>) -> Op {
     let folder = format!("{FOLDER}/{name}");
     let script = [
-        shell::function("kb_take_snapshot", &snapshot::take(context.spec.etcd, context.node)),
+        shell::function(
+            "kb_take_snapshot",
+            &snapshot::take(context.spec.etcd, &context.spec.image_repository, context.node),
+        ),
         shell::function("kb_check_backup", if check.is_empty() { ":" } else { check }),
         shell::file(
             include_str!("backup.sh"),

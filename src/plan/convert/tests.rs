@@ -360,7 +360,7 @@ fn unhealthy_cluster_is_refused() {
             let pod = world.live().static_pods.get_mut(&(name("cp1"), "etcd".into())).unwrap();
             pod.image = "registry.k8s.io/etcd:3.5.99-0".into();
         }),
-        "etcd on cp1 is 3.5.99-0, but the service would be 3.5.15-0"
+        "etcd on cp1 is 3.5.99-0, but the service would be 3.5.24-0"
     );
     assert_eq!(refused(|world| world.live().nodes.get_mut(&name("cp3")).unwrap().ready = false), "cp3 isn't Ready");
 }

@@ -42,7 +42,7 @@ fi
 
 # A member that is cut off from the others would keep backing up an old state. So this asks for a key, which needs a
 # quorum: /registry/configmaps/kube-system/kubeadm-config exists in every kubeadm cluster.
-kb_count=$(curl -q -s --noproxy '*' --max-time 10 \
+kb_count=$(curl -q -sS --noproxy '*' --max-time 10 \
   --cacert "$kb_etcd_ca" --cert "$kb_etcd_crt" --key "$kb_etcd_key" \
   -d '{"count_only":true,"key":"L3JlZ2lzdHJ5L2NvbmZpZ21hcHMva3ViZS1zeXN0ZW0va3ViZWFkbS1jb25maWc="}' \
   "$kb_etcd_url/v3/kv/range") || :

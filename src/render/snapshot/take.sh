@@ -34,11 +34,13 @@ kb_tool etcdctl --endpoints "$kb_etcd_url" --cacert "$kb_etcd_ca" --cert "$kb_et
   cat "$kb_new/log" >&2
   exit 1
 }
-rm "$kb_new/log"
-kb_tool etcdutl snapshot status "$kb_draft" -w json 2> /dev/null | grep '^{' > "$kb_new/etcd.json" || {
-  echo 'etcdutl does not recognize the etcd snapshot' >&2
+if ! kb_etcdutl snapshot status "$kb_draft" -w json > "$kb_new/log" 2>&1 ||
+  ! grep '^{"hash"' "$kb_new/log" > "$kb_new/etcd.json"; then
+  echo "can't check the etcd snapshot:" >&2
+  tail -n 10 "$kb_new/log" >&2
   exit 1
-}
+fi
+rm "$kb_new/log"
 mv "$kb_draft" "$kb_new/etcd.db"
 
 # The last 32 bytes of a snapshot are the SHA-256 of everything before them.

@@ -4,11 +4,11 @@ umask 077
 
 # kb_sign CA USER: signs a client certificate for the next requests.
 kb_sign() {
-  openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$KB_IN/check.key" -subj "/CN=$2" \
-    -out "$KB_IN/check.csr" 2> /dev/null
+  kb_quietly openssl req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$KB_IN/check.key" -subj "/CN=$2" \
+    -out "$KB_IN/check.csr"
   printf 'extendedKeyUsage=clientAuth\n' > "$KB_IN/check.ext"
-  openssl x509 -req -in "$KB_IN/check.csr" -CA "$kb_rotation/new/$1.crt" -CAkey "$kb_rotation/new/$1.key" \
-    -set_serial 1 -days 1 -extfile "$KB_IN/check.ext" -out "$KB_IN/check.crt" 2> /dev/null
+  kb_quietly openssl x509 -req -in "$KB_IN/check.csr" -CA "$kb_rotation/new/$1.crt" -CAkey "$kb_rotation/new/$1.key" \
+    -set_serial 1 -days 1 -extfile "$KB_IN/check.ext" -out "$KB_IN/check.crt"
 }
 
 # kb_ask OPTION… URL: prints the HTTP status of the answer.

@@ -173,6 +173,7 @@ async fn probe(seen: &ControlPlanes, live: &Live) -> Condition {
         identity: live.identity.clone(),
         s3_key: None,
         images: Default::default(),
+        cri_dockerd: None,
     };
     let actions = Actions::new(Arc::clone(&seen.connector), setup);
     let ready: Vec<NodeName> = live.nodes.iter().filter(|(_, node)| node.ready).map(|(name, _)| name.clone()).collect();

@@ -40,7 +40,8 @@ pub fn judge_cluster(step: &Step, spec: &ClusterSpec, cluster: &Cluster, changes
         Action::Tokens => tokens(live),
         Action::HealthCheck => health_check::judge(spec, live, changes),
         Action::Manifests => manifests::judge(spec, live),
-        Action::ImageMirrors
+        Action::CriDockerd
+        | Action::ImageMirrors
         | Action::Pki
         | Action::EtcdMember
         | Action::Encryption

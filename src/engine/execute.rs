@@ -100,5 +100,6 @@ fn setup(desired: &Desired, survey: &Survey, fleet: Fleet) -> Setup {
         identity: plan::identity(&input),
         s3_key: desired.spec.backup.s3.as_ref().map(|s3| s3.credentials.clone()),
         images: desired.spec.images.clone(),
+        cri_dockerd: desired.spec.runtime.cri_dockerd_file().cloned(),
     }
 }

@@ -158,6 +158,7 @@ fn runtime(given: raw::Runtime) -> RuntimeSpec {
     let mut runtime = given.kind.map(|kind| RuntimeSpec::of(kind.value)).unwrap_or_default();
     set(&mut runtime.package, given.package);
     runtime.version = given.version.map(|version| version.value);
+    runtime.cri_dockerd = given.cri_dockerd.map(|own| own.value);
     runtime
 }
 

@@ -147,6 +147,7 @@ pub struct Runtime {
     pub kind: Option<At<RuntimeKind>>,
     pub package: Option<At<PackageName>>,
     pub version: Option<At<PackageVersion>>,
+    pub cri_dockerd: Option<At<crate::model::runtime::CriDockerd>>,
 }
 
 /// `[network]`

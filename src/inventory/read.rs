@@ -1,6 +1,7 @@
 //! Turns text into typed values with their positions.
 
 mod node;
+mod runtime;
 mod ssh;
 mod tables;
 
@@ -27,7 +28,7 @@ pub fn inventory(document: &Document<'_>, places: &Places) -> Inventory {
         repository: root.table("repository").map(tables::repository).unwrap_or_default(),
         proxy: root.table("proxy").filter(is_filled).map(tables::proxy),
         images: root.table("images").map(|table| tables::images(table, places)).unwrap_or_default(),
-        runtime: root.table("runtime").map(tables::runtime).unwrap_or_default(),
+        runtime: root.table("runtime").map(|table| runtime::runtime(table, places)).unwrap_or_default(),
         network: root.table("network").map(tables::network).unwrap_or_default(),
         firewall: root.table("firewall").map(tables::firewall).unwrap_or_default(),
         time: root.table("time").map(tables::time).unwrap_or_default(),

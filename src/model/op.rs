@@ -63,6 +63,8 @@ pub enum Late {
     S3Key,
     /// The logins of registry mirrors: `logins` (a line for each host: the host, then user and password in base64).
     RegistryLogins,
+    /// The operator's file with cri-dockerd: `cri-dockerd`.
+    CriDockerd,
     /// The keys that encrypt Secrets.
     Encryption(Keys),
 }

@@ -1,8 +1,11 @@
 //! Container runtimes, and what differs between them.
 
+use std::path::PathBuf;
+
 use serde::Serialize;
 
-use super::package::{PackageName, PackageVersion};
+use super::hex::Hex;
+use super::package::{BaseUrl, PackageName, PackageVersion};
 
 /// A container runtime with its package.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -13,6 +16,24 @@ pub struct RuntimeSpec {
     pub package: PackageName,
     /// Its version; `None` for whatever the repositories offer.
     pub version: Option<PackageVersion>,
+    /// For nodes with Docker; `None` for the published release.
+    pub cri_dockerd: Option<CriDockerd>,
+}
+
+/// The user's own cri-dockerd: an archive like the published ones, or the program itself.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct CriDockerd {
+    pub source: Source,
+    pub sha256: Hex<32>,
+}
+
+/// Where nodes get a file.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub enum Source {
+    /// They download it.
+    Url(BaseUrl),
+    /// From the operator's machine, where it has this digest, or can't be read for this reason.
+    File { path: PathBuf, sha256: Result<Hex<32>, String> },
 }
 
 impl RuntimeSpec {
@@ -22,7 +43,15 @@ impl RuntimeSpec {
             RuntimeKind::Containerd => "containerd",
             RuntimeKind::Docker => "docker.io",
         };
-        Self { kind, package: PackageName::new(package).expect("a default package"), version: None }
+        Self { kind, package: PackageName::new(package).expect("a default package"), version: None, cri_dockerd: None }
+    }
+
+    /// The file with cri-dockerd on the operator's machine.
+    pub fn cri_dockerd_file(&self) -> Option<&PathBuf> {
+        match &self.cri_dockerd.as_ref()?.source {
+            Source::File { path, .. } => Some(path),
+            Source::Url(_) => None,
+        }
     }
 }
 

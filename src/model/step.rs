@@ -321,6 +321,8 @@ pub enum Probe {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Action {
+    /// The user's own copy of cri-dockerd.
+    CriDockerd,
     /// The registries that images are pulled from instead of their own.
     ImageMirrors,
     /// The shared CAs, created on the first control plane.

@@ -4,6 +4,7 @@
 //! [`reads`] and [`judge`] handle every step of a node, including the general steps in [`step`](crate::step). Ops that need the API
 //! are in [`api::ops`](crate::api::ops).
 
+mod cri_dockerd;
 pub mod encryption;
 pub mod etcd;
 pub mod etcd_certificate;
@@ -97,6 +98,7 @@ pub fn judge(step: &Step, context: &Context<'_>) -> Verdict {
 /// Most actions need no reads of their own: facts and the cluster's state are enough.
 fn reads_of_action(action: Action) -> Vec<Read> {
     match action {
+        Action::CriDockerd => cri_dockerd::reads(),
         Action::ImageMirrors => mirrors::reads(),
         Action::Pki => pki::reads(),
         Action::EtcdMember => etcd_member::reads(),
@@ -109,6 +111,7 @@ fn reads_of_action(action: Action) -> Vec<Read> {
 
 fn judge_action(action: Action, context: &Context<'_>) -> Verdict {
     match action {
+        Action::CriDockerd => cri_dockerd::judge(context),
         Action::ImageMirrors => mirrors::judge(context),
         Action::Pki => pki::judge(context),
         Action::EtcdMember => etcd_member::judge(context),

@@ -68,7 +68,8 @@ const ASSERTS: [(&str, Assert); 16] = [
     ("apt", Assert::Apt),
 ];
 
-const ACTIONS: [(&str, Action); 18] = [
+const ACTIONS: [(&str, Action); 19] = [
+    ("cri-dockerd", Action::CriDockerd),
     ("image-mirrors", Action::ImageMirrors),
     ("pki", Action::Pki),
     ("etcd-member", Action::EtcdMember),

@@ -20,6 +20,8 @@ pub struct When {
     /// Conditions that depend on the machine's facts.
     pub machine: Only,
     pub runtime: Vec<RuntimeKind>,
+    /// Whether the inventory names its own cri-dockerd.
+    pub own_cri_dockerd: Option<bool>,
     /// Minor versions.
     pub kubernetes: Vec<u16>,
     pub endpoint: Vec<EndpointKind>,
@@ -53,6 +55,7 @@ impl When {
                 arch: texts(words(&mut table, "arch", &[("amd64", "amd64"), ("arm64", "arm64")])),
             },
             runtime: words(&mut table, "runtime", &RuntimeKind::WORDS),
+            own_cri_dockerd: table.choice("cri-dockerd", &[("own", true), ("published", false)]).map(|at| at.value),
             kubernetes: all(&mut table, "kubernetes", |value| value.parsed())
                 .into_iter()
                 .map(|Minor(minor)| minor)
@@ -86,6 +89,7 @@ impl When {
             list("os", &self.machine.os),
             list("arch", &self.machine.arch),
             list("runtime", &self.runtime),
+            list("cri-dockerd", self.own_cri_dockerd.map(|is| if is { "own" } else { "published" })),
             list("kubernetes", self.kubernetes.iter().map(|minor| format!("1.{minor}"))),
             list("endpoint", &self.endpoint),
             list("network", &self.network),
@@ -103,6 +107,7 @@ impl When {
             list.is_empty() || list.contains(value)
         }
         node.is_none_or(|node| fits(&self.role, &node.role) && fits(&self.runtime, &spec.runtime_of(node)))
+            && self.own_cri_dockerd.is_none_or(|own| own == spec.runtime.cri_dockerd.is_some())
             && fits(&self.kubernetes, &spec.kubernetes().minor())
             && fits(&self.endpoint, &spec.endpoint.kind)
             && fits(&self.network, &spec.network.kind)

@@ -12,6 +12,8 @@ use crate::model::{
 pub const PATH: &str = "/etc/containerd/config.toml";
 /// The folder with the settings of each registry, which containerd reads whenever it pulls an image.
 pub const REGISTRIES: &str = "/etc/containerd/certs.d";
+/// Settings of other software. containerd's own default since 2.2, and that of NVIDIA's toolkit.
+const DROP_INS: &str = "/etc/containerd/conf.d/*.toml";
 /// The CA certificates of mirrors.
 pub const CA_PATH: &str = "/etc/kbootstrap/registry-ca.crt";
 
@@ -24,6 +26,7 @@ pub const CA_PATH: &str = "/etc/kbootstrap/registry-ca.crt";
 pub fn config(spec: &ClusterSpec) -> String {
     let mut config = json!({
         "version": 2,
+        "imports": [DROP_INS],
         "plugins": {"io.containerd.grpc.v1.cri": {
             // Must be the image that kubeadm pulls. With containerd's default, every pod in an air-gapped network would wait
             // for an image that isn't there.
@@ -45,6 +48,16 @@ pub fn config(spec: &ClusterSpec) -> String {
         }},
     });
     merge(&mut config, &spec.overrides.containerd);
+    // containerd 2 doesn't convert any runtime if one is given under its own name for the plugin (`migrateConfig` in
+    // plugins/cri/runtime), and runc would lose its cgroup driver.
+    let runtimes = |plugin: &str| format!("/plugins/io.containerd.{plugin}/containerd/runtimes");
+    let old = config.pointer(&runtimes("grpc.v1.cri")).cloned();
+    if let (Some(mut all), Some(new)) = (old, config.pointer_mut(&runtimes("cri.v1.runtime")))
+        && let Some(theirs) = new.as_object()
+    {
+        merge(&mut all, theirs);
+        *new = all;
+    }
     format!("{HEADER}{}", toml::to_string(&config).expect("overrides come from TOML"))
 }
 
@@ -70,6 +83,17 @@ mod tests {
     #[test]
     fn default_configuration() {
         insta::assert_snapshot!(config(&sample::cluster()));
+    }
+
+    #[test]
+    fn a_runtime_in_the_form_of_containerd_2_does_not_replace_runc() {
+        let mut spec = sample::cluster();
+        let runtimes = json!({"gvisor": {"runtime_type": "io.containerd.runsc.v1"}});
+        let theirs = json!({"io.containerd.cri.v1.runtime": {"containerd": {"runtimes": runtimes}}});
+        spec.overrides.containerd.insert("plugins".into(), theirs);
+        let read: serde_json::Value = toml::from_str(&config(&spec)).unwrap();
+        let all = &read["plugins"]["io.containerd.cri.v1.runtime"]["containerd"]["runtimes"];
+        assert_eq!((&all["runc"]["options"]["SystemdCgroup"], &all["gvisor"]), (&json!(true), &runtimes["gvisor"]));
     }
 
     #[test]

@@ -8,6 +8,12 @@ pub const UNIT: &str = "cri-dockerd.service";
 /// The unit's path.
 pub const UNIT_PATH: &str = "/etc/systemd/system/cri-dockerd.service";
 
+/// The path of the program. It has the version or the digest, so that the unit changes with the program.
+pub fn program(spec: &ClusterSpec) -> String {
+    let name = spec.runtime.cri_dockerd.as_ref().map_or("0.3.24".to_owned(), |own| own.sha256.to_string());
+    format!("/opt/kbootstrap/cri-dockerd-{name}")
+}
+
 /// The unit. cri-dockerd exits if Docker doesn't run, so no number of failures ends the attempts.
 ///
 /// By default, its server for `kubectl exec` listens on all addresses, without TLS. Only the kubelet needs it. The flag for
@@ -24,7 +30,7 @@ StartLimitIntervalSec=0
 
 [Service]
 Type=notify
-ExecStart=/opt/kbootstrap/cri-dockerd-0.3.24 \\
+ExecStart={program} \\
   --container-runtime-endpoint={socket} \\
   --pod-infra-container-image={pause} \\
   --streaming-bind-addr=127.0.0.1:0 \\
@@ -35,6 +41,7 @@ RestartSec=2
 [Install]
 WantedBy=multi-user.target
 ",
+        program = program(spec),
         socket = RuntimeKind::Docker.cri_socket(),
         pause = spec.release.pause_image(&spec.image_repository),
     )

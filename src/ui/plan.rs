@@ -161,6 +161,7 @@ fn late_name(late: Late) -> &'static str {
         Late::KubeletClient | Late::NextKubeletClient => "the credentials of its kubelet",
         Late::NextPki => "the new CAs",
         Late::BootstrapToken => "the bootstrap token",
+        Late::CriDockerd => "cri-dockerd",
         Late::S3Key => "the key of the S3 account",
         Late::RegistryLogins => "the logins of registries",
         Late::Encryption(Keys::Present) => "the encryption keys of Secrets",
@@ -182,7 +183,9 @@ fn known_after(late: Late, item: &Item, plan: &Plan) -> String {
         }
         Late::NextPki => return format!("{name}: read from a control plane or created during the run"),
         Late::BootstrapToken => "kubernetes.init",
-        Late::S3Key | Late::RegistryLogins => return format!("{name}: read from this machine during the run"),
+        Late::S3Key | Late::RegistryLogins | Late::CriDockerd => {
+            return format!("{name}: read from this machine during the run");
+        }
         Late::Encryption(_) => "endpoint.encryption",
     };
     let made = plan.items().find(|(_, other)| other.step.as_str() == maker && other.verdict.is_change());

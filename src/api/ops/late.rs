@@ -38,7 +38,7 @@ impl Actions {
     /// If a file can neither be read from a control plane nor generated.
     pub async fn late(&self, late: Late, node: &NodeName) -> Result<Vec<LateContent>, ActionError> {
         let leads = self.setup.forming.as_ref() == Some(node);
-        if !leads && late != Late::RegistryLogins {
+        if !leads && !matches!(late, Late::RegistryLogins | Late::CriDockerd) {
             let _ = self.founded.subscribe().wait_for(|founded| *founded).await;
         }
         Ok(match late {
@@ -61,6 +61,7 @@ impl Actions {
             Late::NextKubeletClient => self.issue(Leaf::KubeletClient, &self.next_ca(Ca::Kubernetes).await?, node)?,
             Late::S3Key => vec![LateContent::new("s3", self.s3_key()?.expose())],
             Late::RegistryLogins => vec![LateContent::new("logins", self.registry_logins()?.expose())],
+            Late::CriDockerd => vec![self.cri_dockerd().await?],
             Late::NextPki => {
                 let files = self.next().await?;
                 files
@@ -106,6 +107,17 @@ impl Actions {
         let images = &self.setup.images;
         let path = images.credentials.as_ref().ok_or_else(|| ActionError::new(what, "the inventory names no file"))?;
         credentials::logins(path, &images.hosts()).map_err(|why| ActionError::new(what, why))
+    }
+
+    /// The node checks its digest.
+    async fn cri_dockerd(&self) -> Result<LateContent, ActionError> {
+        let path = self.setup.cri_dockerd.as_ref();
+        let path = path.ok_or_else(|| ActionError::new("read cri-dockerd", "the inventory names no file"))?;
+        let failed = |why: std::io::Error| ActionError::new(format!("read {}", path.display()), why.to_string());
+        Ok(LateContent {
+            name: "cri-dockerd".to_owned(),
+            content: Secret::new(tokio::fs::read(path).await.map_err(failed)?),
+        })
     }
 
     /// CAs and identity, generated or read once per run.
@@ -234,6 +246,7 @@ mod tests {
             identity: None,
             s3_key: None,
             images: Default::default(),
+            cri_dockerd: None,
         };
         Actions::new(Arc::new(FakeConnector::to([leader])), setup)
     }
@@ -292,6 +305,7 @@ mod tests {
             identity: None,
             s3_key: None,
             images: Default::default(),
+            cri_dockerd: None,
         };
         Actions::new(Arc::new(FakeConnector::to([node])), setup)
     }

@@ -77,6 +77,8 @@ pub struct Setup {
     pub s3_key: Option<PathBuf>,
     /// The mirrors, with the operator's file with their logins.
     pub images: ImagesSpec,
+    /// The operator's file with cri-dockerd.
+    pub cri_dockerd: Option<PathBuf>,
 }
 
 /// The API ops of one run, shared by all its chains. Nothing is connected or generated before it's needed.

@@ -8,11 +8,11 @@ use crate::diag::toml::{At, Table, Value};
 use crate::inventory::keys::elsewhere;
 use crate::inventory::raw::{
     Authorization, Backup, Cluster, Encryption, Endpoint, Etcd, Firewall, Images, Manifests, Network, Oidc, Overrides,
-    Proxy, Repository, Runtime, S3, Security, Time,
+    Proxy, Repository, S3, Security, Time,
 };
 use crate::inventory::{Places, catalogue, owned};
 use crate::model::authorization::OnFailure;
-use crate::model::cluster::{EndpointKind, Mtu, NetworkKind, RuntimeKind, SecurityProfile};
+use crate::model::cluster::{EndpointKind, Mtu, NetworkKind, SecurityProfile};
 use crate::model::component::Component;
 use crate::model::encryption::EncryptionProvider;
 use crate::model::etcd::EtcdLayout;
@@ -125,17 +125,6 @@ fn mirrors(table: &Table<'_>, has_login: bool) -> BTreeMap<RegistryName, Mirror>
         }
     }
     mirrors
-}
-
-/// `[runtime]`
-pub fn runtime(mut table: Table<'_>) -> Runtime {
-    let runtime = Runtime {
-        kind: table.choice("kind", &RuntimeKind::WORDS),
-        package: table.parsed("package"),
-        version: table.parsed("version"),
-    };
-    table.finish(elsewhere);
-    runtime
 }
 
 /// `[network]`

@@ -7,6 +7,7 @@ apiVersion: kubeadm.k8s.io/v1beta3
 kind: ClusterConfiguration
 kubernetesVersion: v@VERSION@
 controlPlaneEndpoint: kube-api.lab:6443
+etcd: {local: {imageTag: 3.5.24-0}}
 networking: {serviceSubnet: 10.96.0.0/12, podSubnet: 10.244.0.0/16}
 ---
 apiVersion: kubelet.config.k8s.io/v1beta1

@@ -32,7 +32,7 @@ images="registry.k8s.io/pause:3.9 registry.k8s.io/kube-proxy:v$VERSION docker.io
   docker.io/flannel/flannel-cni-plugin:v1.5.1-flannel2 docker.io/cloudnativelabs/kube-router:v2.1.0"
 if [ "$ROLE" = control-plane ]; then
   for program in kube-apiserver kube-controller-manager kube-scheduler; do images+=" registry.k8s.io/$program:v$VERSION"; done
-  images+=" registry.k8s.io/etcd:3.5.15-0"
+  images+=" registry.k8s.io/etcd:3.5.24-0"
 fi
 # Pull after the restart, or the pause image would be forgotten.
 for image in $images; do sudo crictl -r unix:///run/containerd/containerd.sock pull "$image" > /dev/null < /dev/null & done

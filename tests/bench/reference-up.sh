@@ -6,7 +6,7 @@ set -uo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 lab=$here/../lab/lab id=lab
 if [ "${1-}" = --id ]; then id=$2; shift 2; fi
-VERSION=${1:-1.30.14}
+VERSION=${1:-1.30.3}
 config=$("$lab" inventory --id "$id") || exit
 config=$(dirname "$config")/ssh_config
 control_planes=(cp1 cp2 cp3) workers=(w1 w2)

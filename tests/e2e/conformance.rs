@@ -32,14 +32,14 @@ fn conformance_tests_pass_with_the_default_security_settings() {
     let lab = Lab::up("conformance", Shape::of(1, 2));
     let inventory = lab.inventory().display().to_string();
     let text = fs::read_to_string(&inventory).expect("an inventory");
-    fs::write(&inventory, text.replace("1.30.14", "1.31.13")).expect("written");
+    fs::write(&inventory, text.replace("1.30.3", "1.31.4")).expect("written");
     lab.kbootstrap(&["up", &inventory, "--yes"]).success();
     lab.kbootstrap(&["audit", &inventory]).success();
 
     let kubeconfig = lab.folder().join("conformance.kubeconfig").display().to_string();
     lab.kbootstrap(&["kubeconfig", &inventory, "--to", &kubeconfig]).success();
     let mut tests = lab.command(asset("conformance", "e2e.test"));
-    tests.args(["--kubeconfig", &kubeconfig, "--kubectl-path"]).arg(asset("kubernetes-1.31.13", "kubectl"));
+    tests.args(["--kubeconfig", &kubeconfig, "--kubectl-path"]).arg(asset("kubernetes-1.31.4", "kubectl"));
     tests.args(TESTS.map(|name| format!("--ginkgo.focus={name}")));
     tests.args(["--ginkgo.timeout=30m", "--ginkgo.no-color"]);
     let ran = Outcome::of(tests);

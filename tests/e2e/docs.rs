@@ -42,7 +42,7 @@ pub fn backup_can_be_opened_by_hand(archive: &str, identity: &str, verified: &st
     let folder = tempfile::tempdir().unwrap();
     fs::copy(archive, folder.path().join("FILE")).unwrap();
     fs::copy(identity, folder.path().join("cluster.key")).unwrap();
-    let etcdutl = asset("etcd-3.5.15", "etcdutl");
+    let etcdutl = asset("etcd-3.5.24", "etcdutl");
     let mut bash = Command::new("bash");
     bash.args(["-e", "-o", "pipefail", "-c", &block.script()]).current_dir(&folder);
     bash.env("PATH", format!("{}:/usr/bin:/bin", etcdutl.parent().expect("a folder").display()));

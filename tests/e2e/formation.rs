@@ -196,7 +196,7 @@ fn no_secrets_are_left(lab: &Lab) {
 
 /// Runs `kubectl` on the operator's machine. It's on the lab's network, but can't resolve any names there.
 fn kubectl_works(lab: &Lab, file: &str, control_planes: &[&str]) {
-    let kubectl = lab::asset("kubernetes-1.30.14", "kubectl");
+    let kubectl = lab::asset("kubernetes-1.30.3", "kubectl");
     for name in control_planes {
         let context = format!("{}-{name}", lab.cluster());
         let ask = ["--kubeconfig", file, "--context", &context, "--request-timeout=5s", "get", "nodes", "--no-headers"];

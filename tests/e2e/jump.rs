@@ -80,7 +80,7 @@ fn kubectl_uses_a_tunnel(lab: &Lab, inventory: &str) {
     let tunnel = written.stderr.lines().find_map(|line| line.strip_prefix("  kbootstrap "));
     let tunnel = tunnel.unwrap_or_else(|| panic!("no tunnel: {written}"));
     let mut ssh = lab.command(env!("CARGO_BIN_EXE_kbootstrap")).args(tunnel.split(' ')).spawn().expect("ssh starts");
-    let kubectl = asset("kubernetes-1.30.14", "kubectl");
+    let kubectl = asset("kubernetes-1.30.3", "kubectl");
     let ask = ["--kubeconfig", &file, "--server", "https://127.0.0.1:6443", "get", "nodes", "--no-headers"];
     until("kubectl reaches the API through the tunnel", Duration::from_secs(30), || {
         lab.run(&kubectl, &ask).stdout.matches(" Ready ").count() == 3

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::lab::{Lab, Shape, until};
 
-const VERSION: &str = "1.30.14";
+const VERSION: &str = "1.30.3";
 const PREPARE: &str = include_str!("../bench/prepare.sh");
 const INIT: &str = include_str!("../bench/kubeadm-init.yaml");
 const NETWORK: &str = include_str!("../bench/manifests/flannel.yaml");

@@ -49,7 +49,7 @@ fn users_log_in_and_a_webhook_authorizes_them() {
         "[oidc]\nissuer = '{SERVER}'\nclient-id = 'kubernetes'\ngroups-prefix = ''\nca = {ca:?}\n\
          [authorization]\nwebhook = '{SERVER}/{ANSWER}'\nca = {ca:?}\n"
     );
-    let inventory = fs::read_to_string(lab.inventory()).expect("an inventory").replace("1.30.14", NEWEST);
+    let inventory = fs::read_to_string(lab.inventory()).expect("an inventory").replace("1.30.3", NEWEST);
     fs::write(lab.inventory(), inventory + &settings).expect("written");
     // The webhook doesn't answer yet.
     up(&lab, &[]);

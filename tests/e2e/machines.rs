@@ -162,12 +162,12 @@ fn finish(lab: &Lab, command: &str, more: &[&str]) {
 
 fn upgrade_through_a_power_failure(lab: &Lab, step: (&str, &str), condition: &str) {
     let inventory = lab.inventory().display().to_string();
-    let to = ["--to", "1.31.13"];
+    let to = ["--to", "1.31.4"];
     let run = Running::start(lab, &[&["upgrade", &inventory, "--yes"], &to[..]].concat());
     lose_power(lab, run, step, condition);
     finish(lab, "upgrade", &to);
     let kubelets = lab.kubectl("cp1", "get nodes -o jsonpath='{.items[*].status.nodeInfo.kubeletVersion}'").success();
-    assert_eq!(kubelets, "v1.31.13 v1.31.13");
+    assert_eq!(kubelets, "v1.31.4 v1.31.4");
 }
 
 fn reset(lab: &Lab) {

@@ -22,6 +22,7 @@ mod locks;
 mod login;
 mod machines;
 mod nodes;
+mod old_etcd;
 mod outages;
 mod platform;
 mod proxy;

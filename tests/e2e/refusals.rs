@@ -106,6 +106,6 @@ fn invalid_input_is_refused_before_any_change() {
 
     // The repository doesn't have this version. This is detected in the package lists of the first machine, before kubeadm
     // runs.
-    let version = changed_inventory(&lab, "no-such-version", &[("1.30.14", "1.30.13")]);
+    let version = changed_inventory(&lab, "no-such-version", &[("1.30.3", "1.30.13")]);
     assert_refused(up(&lab, &version), 1, &["packages.install", "1.30.13"]);
 }

@@ -10,7 +10,7 @@ use crate::lab::{Lab, Shape};
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn nodes_can_have_different_resolvers() {
     let lab = Lab::up("resolvers", Shape { variants: vec![("cp1", "resolved")], ..Shape::of(1, 1) });
-    let text = fs::read_to_string(lab.inventory()).expect("an inventory").replace("1.30.14", "1.31.13");
+    let text = fs::read_to_string(lab.inventory()).expect("an inventory").replace("1.30.3", "1.31.4");
     fs::write(lab.inventory(), text).expect("written");
     let inventory = lab.inventory().display().to_string();
     lab.kbootstrap(&["up", &inventory, "--yes"]).success();

@@ -137,6 +137,33 @@ impl<'a> Pinned<'a> {
         assert_eq!(pods("spec.containers[*].image", firewall), [image.as_str(); NODES.len()].join(" "));
         assert_eq!(pods("metadata.uid", "app=web"), web, "the network's roll moves nobody");
     }
+
+    /// Another program's runtime survives a change of containerd's configuration. A drop-in that would break pods never
+    /// reaches the running daemon.
+    fn drop_ins_are_imported(&self) {
+        let drop_in = |version: u8, plugin: &str| {
+            let text = format!(
+                "version = {version}\n[plugins.\"io.containerd.{plugin}\".containerd.runtimes.gpu]\n\
+                 runtime_type = \"io.containerd.runc.v2\""
+            );
+            let write = format!(
+                "sudo mkdir -p /etc/containerd/conf.d; echo '{text}' | sudo tee /etc/containerd/conf.d/gpu.toml"
+            );
+            self.lab.ssh("w2", &write).success();
+        };
+        let daemon = || self.lab.ssh("w2", "systemctl show -p MainPID --value containerd").success();
+        let before = daemon();
+        self.lab.edit_inventory(|text| format!("{text}[override.containerd]\ndebug.level = \"warn\"\n"));
+        drop_in(3, "cri.v1.runtime");
+        let refused = self.lab.kbootstrap(&["up", &self.inventory, "--yes"]);
+        assert!(!refused.ok() && refused.stderr.contains("conf.d/gpu.toml, runc would lose"), "{refused}");
+        assert_eq!(daemon(), before);
+        drop_in(2, "grpc.v1.cri");
+        self.lab.kbootstrap(&["up", &self.inventory, "--yes"]).success();
+        let info: Value = serde_json::from_str(&self.lab.ssh("w2", "sudo crictl info").success()).expect("JSON");
+        let runtimes = &info["config"]["containerd"]["runtimes"];
+        assert!(runtimes["gpu"].is_object() && runtimes["runc"]["options"]["SystemdCgroup"] == true, "{runtimes}");
+    }
 }
 
 #[test]
@@ -144,6 +171,7 @@ impl<'a> Pinned<'a> {
 fn runtime_and_network_updates_roll_out_node_by_node() {
     let lab = Lab::up("runtime", Shape::of(1, 2));
     let [older, newer] = versions(&lab);
+    assert!(older.starts_with("1.") && newer.starts_with("2."), "{older} to {newer}");
     let pinned = Pinned::of(&lab);
     pinned.pin_containerd(&older);
     let up = lab.kbootstrap(&["up", &pinned.inventory, "--yes"]);
@@ -158,6 +186,7 @@ fn runtime_and_network_updates_roll_out_node_by_node() {
     pinned.up_updates_one_node_at_a_time();
     pinned.assert_installed(&newer);
     pinned.network_is_updated(&newer);
+    pinned.drop_ins_are_imported();
     prober.assert_available(200);
     lab.assert_converged();
 }

@@ -37,7 +37,7 @@ fn sample_application_has_a_certificate_and_scales() {
     fs::create_dir(&folder).expect("a folder");
     fs::write(folder.join("namespace.yaml"), NAMESPACE).expect("written");
     fs::write(folder.join("shop.yaml"), rendered()).expect("written");
-    let inventory = fs::read_to_string(lab.inventory()).expect("an inventory").replace("1.30.14", NEWEST);
+    let inventory = fs::read_to_string(lab.inventory()).expect("an inventory").replace("1.30.3", NEWEST);
     fs::write(lab.inventory(), inventory + PLATFORM).expect("written");
     up(&lab, &[]);
 

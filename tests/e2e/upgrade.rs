@@ -1,4 +1,4 @@
-//! `kbootstrap upgrade` from 1.30.14 to 1.31.13, with three control planes and two workers under load.
+//! `kbootstrap upgrade` from 1.30.3 to 1.31.4, with three control planes and two workers under load.
 //!
 //! One test upgrades one cluster and checks everything; each check is a function. First come the upgrades that must be
 //! refused. Then the upgrade is killed and resumed many times.
@@ -12,8 +12,8 @@ use crate::lab::{Lab, long, probe::Prober, until, workload::SERVICE};
 use run::{Moment, Upgrade};
 
 const NODES: [&str; 5] = ["cp1", "cp2", "cp3", "w1", "w2"];
-const TO: &str = "1.31.13";
-const ETCD: &str = "3.5.21-0";
+const TO: &str = "1.31.4";
+const ETCD: &str = "3.5.34-0";
 
 /// When the upgrade is killed: this many seconds after this step of this node is complete.
 const KILLS: [(&str, &str, f64); 3] = [
@@ -113,7 +113,7 @@ fn upgrade_resumes_after_repair() {
     lab.ssh("w2", "echo KUBELET_EXTRA_ARGS=--no-such-flag | sudo tee /etc/default/kubelet").success();
     refused(&["w2", "upgrade.kubelet", "no-such-flag", "w2 is still cordoned"]);
     let kubelets = lab.kubectl("cp1", "get nodes -o jsonpath='{.items[*].status.nodeInfo.kubeletVersion}'").success();
-    assert_eq!(kubelets, "v1.31.13 v1.31.13 v1.31.13 v1.31.13 v1.30.14");
+    assert_eq!(kubelets, "v1.31.4 v1.31.4 v1.31.4 v1.31.4 v1.30.3");
     lab.ssh("w2", "sudo rm /etc/default/kubelet").success();
     let finished = upgrade(&lab, &["--to", TO]);
     assert!(finished.ok(), "{finished}");
@@ -129,13 +129,11 @@ fn upgrade(lab: &Lab, arguments: &[&str]) -> crate::lab::Outcome {
 /// Each refusal gives the reason and an alternative, and changes nothing.
 fn impossible_upgrades_are_refused(lab: &Lab) {
     for (to, code, words) in [
-        ("1.30.10", 2, ["older", "1.30.14"]),
+        ("1.30.2", 2, ["older", "1.30.3"]),
         ("1.99.0", 2, ["supports Kubernetes 1.30 to", "not 1.99.0"]),
-        // Its kubeadm doesn't know the running CoreDNS version.
-        ("1.31.0", 1, ["CoreDNS v1.11.3", "1.31.14"]),
         // The repository doesn't have these: a known one, and one that may be released later.
-        ("1.31.12", 1, ["upgrade.packages", "kubelet=1.31.12-1.1"]),
-        ("1.31.99", 1, ["upgrade.packages", "kubelet=1.31.99-1.1"]),
+        ("1.31.12", 1, ["upgrade.packages", "kubelet=1.31.12-*"]),
+        ("1.31.99", 1, ["upgrade.packages", "kubelet=1.31.99-*"]),
     ] {
         let outcome = upgrade(lab, &["--to", to]);
         for word in words {
@@ -198,9 +196,9 @@ fn upgrade_with_kills(lab: &Lab) -> Vec<Upgrade> {
 fn assert_upgraded(lab: &Lab, before: &str) {
     let inventory = lab.inventory().display().to_string();
     let now = fs::read_to_string(&inventory).expect("an inventory");
-    assert_eq!(now, before.replace("\"1.30.14\"", "\"1.31.13\""), "one value changes, and nothing else");
+    assert_eq!(now, before.replace("\"1.30.3\"", "\"1.31.4\""), "one value changes, and nothing else");
     let kubelets = lab.kubectl("cp1", "get nodes -o jsonpath='{.items[*].status.nodeInfo.kubeletVersion}'").success();
-    assert_eq!(kubelets, ["v1.31.13"; 5].join(" "));
+    assert_eq!(kubelets, ["v1.31.4"; 5].join(" "));
     let closed = lab.kubectl("cp1", "get nodes -o jsonpath='{.items[*].spec.unschedulable}'").success();
     assert_eq!(closed, "", "a node is still cordoned");
     let images =
@@ -222,7 +220,7 @@ fn assert_upgraded(lab: &Lab, before: &str) {
         assert!(files.contains("700 root /var/lib/kbootstrap/backup\n"), "{files}");
         for file in ["etcd.db", "kubernetes.tar.gz"] {
             assert!(
-                files.contains(&format!("600 root /var/lib/kbootstrap/backup/upgrade-1.30.14-1.31.13/{file}")),
+                files.contains(&format!("600 root /var/lib/kbootstrap/backup/upgrade-1.30.3-1.31.4/{file}")),
                 "{files}"
             );
         }

@@ -13,7 +13,7 @@ use crate::upgrade::run::{Moment, Upgrade};
 
 pub const NEWEST: &str = "1.37.3";
 /// One patch of each minor version, as in `tests/lab/assets/list`.
-const ALL: [&str; 8] = ["1.30.14", "1.31.13", "1.32.13", "1.33.13", "1.34.13", "1.35.12", "1.36.8", NEWEST];
+const ALL: [&str; 8] = ["1.30.3", "1.31.4", "1.32.13", "1.33.13", "1.34.13", "1.35.12", "1.36.8", NEWEST];
 /// Upgrades to later versions go through this patch.
 const LAST_PATCH: &str = "release-1.31.14";
 

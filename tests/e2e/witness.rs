@@ -82,7 +82,7 @@ fn etcd_layout_stays_when_nodes_change() {
     fleet.assert_healthy("cp1", &["cp1", "cp2", "w2"]);
 
     let prober = Prober::start(&lab, "w1");
-    fleet.run(&["upgrade", &fleet.inventory, "--to", "1.31.13", "--yes"]);
+    fleet.run(&["upgrade", &fleet.inventory, "--to", "1.31.4", "--yes"]);
     prober.assert_available(500);
     fleet.assert_healthy("cp1", &["cp1", "cp2", "w2"]);
 }

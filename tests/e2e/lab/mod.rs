@@ -18,6 +18,7 @@ mod key;
 pub mod kills;
 mod outcome;
 pub mod probe;
+pub mod released;
 pub mod running;
 mod signing_key;
 pub mod workload;
@@ -132,6 +133,11 @@ impl Lab {
 
     pub fn inventory(&self) -> PathBuf {
         self.folder().join("inventory.toml")
+    }
+
+    pub fn edit_inventory(&self, edit: impl FnOnce(&str) -> String) {
+        let text = std::fs::read_to_string(self.inventory()).expect("the lab has an inventory");
+        std::fs::write(self.inventory(), edit(&text)).expect("the inventory can be written");
     }
 
     /// Runs a subcommand of `tests/lab/lab` in this lab.
@@ -251,7 +257,7 @@ pub fn cache() -> PathBuf {
     given.or_else(|| Some(std::env::home_dir()?.join(".cache"))).expect("a home")
 }
 
-/// A file of an asset, such as `("kubernetes-1.30.14", "kubectl")`. If there are several builds, the newest one.
+/// A file of an asset, such as `("kubernetes-1.30.3", "kubectl")`. If there are several builds, the newest one.
 pub fn asset(name: &str, file: &str) -> PathBuf {
     let cache = cache().join("kbootstrap-lab");
     let built = std::fs::read_dir(&cache).unwrap_or_else(|error| panic!("{}: {error}", cache.display()));

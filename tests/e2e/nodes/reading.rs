@@ -16,7 +16,7 @@ impl Fleet<'_> {
         let jane = ["kubeconfig", &self.inventory, "--user", "jane", "--group", "devs", "--ttl", "10m", "--to", &file];
         let made = self.lab.kbootstrap(&jane);
         assert!(made.ok(), "{made}");
-        let kubectl = crate::lab::asset("kubernetes-1.30.14", "kubectl");
+        let kubectl = crate::lab::asset("kubernetes-1.30.3", "kubectl");
         let who = self.lab.run(&kubectl, &["--kubeconfig", &file, "auth", "whoami"]).success();
         assert!(who.contains("jane") && who.contains("devs"), "{who}");
         let may = self.lab.run(&kubectl, &["--kubeconfig", &file, "get", "nodes"]);

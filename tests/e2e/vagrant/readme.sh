@@ -75,7 +75,7 @@ cd "$folder/project"
 vagrant box add --name lab "$folder/lab.box"
 vagrant up
 # The lab signs packages with its own key, and has this version.
-sed -i 's/^kubernetes = .*/kubernetes = "1.30.14"/' kbootstrap.toml
+sed -i 's/^kubernetes = .*/kubernetes = "1.30.3"/' kbootstrap.toml
 printf '\n[repository]\n%s\n' "$(grep '^key-fingerprint' "$lab/inventory.toml")" >> kbootstrap.toml
 cat "$checkout/tests/lab/node/vm-leases.toml" >> kbootstrap.toml
 "$kbootstrap" up --yes

@@ -40,7 +40,7 @@ ip addr add 10.77.0.2/24 dev lo
 ip addr add 10.77.0.3/24 dev lo
 {
   echo 127.0.0.1 localhost
-  echo 10.77.0.2 registry.k8s.io docker.io registry-1.docker.io
+  echo 10.77.0.2 registry.k8s.io docker.io registry-1.docker.io ghcr.io
   echo 10.77.0.3 pkgs.k8s.io
 } > hosts
 mount --bind hosts /etc/hosts
@@ -77,7 +77,7 @@ bad() { printf '  %-68s FAILED\n' "$1"; tail -n 5 "$2" | sed 's/^/    /'; failed
 check_image() {
   local image=$1 name=registry.k8s.io/$1 started=$EPOCHREALTIME layer size
   shift
-  case $image in flannel/* | cloudnativelabs/* | rancher/*) name=docker.io/$image ;; esac
+  case $image in flannel-io/*) name=ghcr.io/$image ;; cloudnativelabs/* | rancher/*) name=docker.io/$image ;; esac
   rm -rf image files
   if ! skopeo copy -q --src-cert-dir authority "docker://$name" dir:image > log 2>&1; then bad "$name" log; return; fi
   mkdir files
@@ -102,7 +102,6 @@ done
 check_etcd() {
   check_image "etcd:$1-0" /usr/local/bin/etcd --version
   check_image "etcd:$1-0" /usr/local/bin/etcdctl version
-  check_image "etcd:$1-0" /usr/local/bin/etcdutl version
 }
 for release in "${built[@]}"; do
   read -r version etcd coredns pause _ <<< "$release"
@@ -110,13 +109,15 @@ for release in "${built[@]}"; do
     check_image "$p:v$version" "/usr/local/bin/$p" --version
   done
   check_etcd "$etcd"
+  check_image "etcd:$etcd-0" /usr/local/bin/etcdutl version
   check_image "pause:$pause" /pause -v
   check_image "coredns/coredns:v$coredns" /coredns -version
 done
-check_etcd 3.5.21
-check_image flannel/flannel:v0.28.11 /opt/bin/flanneld --version
-check_image flannel/flannel-cni-plugin:v1.5.1-flannel2 cp /flannel /tmp/flannel
-for v in v2.1.0 v2.1.0-lab; do check_image "cloudnativelabs/kube-router:$v" /usr/local/bin/kube-router --version; done
+check_etcd 3.5.15
+check_etcd 3.5.34
+check_image flannel-io/flannel:v0.28.11 /opt/bin/flanneld --version
+check_image flannel-io/flannel-cni-plugin:v1.10.0-flannel1 cp /flannel /tmp/flannel
+for v in v2.11.1 v2.11.1-lab; do check_image "cloudnativelabs/kube-router:$v" /usr/local/bin/kube-router --version; done
 case $all_images in
   */platform-*)
     check_image metrics-server/metrics-server:v0.8.1 /metrics-server --version
@@ -125,7 +126,7 @@ case $all_images in
 esac
 check_image e2e-test-images/agnhost:2.47 /agnhost --version
 check_image e2e-test-images/busybox:1.36.1-1 sh -c 'busybox --list | while read a; do command -v "$a" > /dev/null || { echo "no $a"; exit 1; }; done'
-for image in kube-proxy:v1.30.14 flannel/flannel:v0.28.11 cloudnativelabs/kube-router:v2.1.0; do
+for image in kube-proxy:v1.30.3 flannel-io/flannel:v0.28.11 cloudnativelabs/kube-router:v2.11.1; do
   check_image "$image" sh -c 'iptables --version && iptables-restore --version && ip6tables --version && ipset --version && conntrack --version && ip -V'
 done
 check_image e2e-test-images/agnhost:2.47 sh -c 'curl --version && echo a | hexdump && wget -T 5 --help && nc -h 2>&1 | grep -i openbsd'

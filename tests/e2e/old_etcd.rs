@@ -1,0 +1,96 @@
+//! Clusters whose image of etcd has no etcdutl can be backed up, restored and upgraded.
+
+use std::os::unix::fs::symlink;
+
+use crate::lab::{Lab, Outcome, Shape, asset, lab_command, released};
+use crate::restore::Backup;
+
+/// Boots a lab whose inventory asks for this etcd. Returns the lab, its inventory, and the lines that ask for it.
+fn pinned(version: &str, shape: Shape) -> (Lab, String, String) {
+    Outcome::of(lab_command(&["assets", "--quiet", &format!("image-etcd-{version}")])).success();
+    let lab = Lab::up(&format!("etcd-{version}"), shape);
+    let pin = format!("\n[override.cluster]\netcd.local.imageTag = \"{version}-0\"\n");
+    lab.edit_inventory(|text| text.to_owned() + &pin);
+    let inventory = lab.inventory().display().to_string();
+    (lab, inventory, pin)
+}
+
+fn restore(lab: &Lab, backup: &Backup<'_>, version: &str) {
+    lab.kbootstrap(&backup.arguments(&["--yes-restore", lab.cluster()])).success();
+    backup.assert_restored("cp1");
+    assert_runs(lab, version);
+}
+
+#[track_caller]
+fn assert_runs(lab: &Lab, version: &str) {
+    assert_eq!(lab.etcd_status("cp1")["version"], version);
+}
+
+/// With the oldest containerd, too. The restored cluster gets today's etcd.
+#[test]
+fn old_member_is_backed_up_on_demand_and_on_schedule() {
+    let (lab, inventory, pin) = pinned("3.5.15", Shape::of(1, 0));
+    let (recipient, _) = lab.age_key("schedule.key");
+    let more =
+        format!("[runtime]\nversion = \"1.6.*\"\n[backup]\nrecipients = [\"{recipient}\"]\nschedule = \"yearly\"\n");
+    lab.edit_inventory(|text| text.to_owned() + &more);
+    lab.kbootstrap(&["up", &inventory, "--yes"]).success();
+    assert!(lab.ssh("cp1", "containerd --version").success().contains(" 1.6."));
+    assert!(!lab.kubectl("cp1", "-n kube-system exec etcd-cp1 -- etcdutl version").ok(), "it's not as published");
+    lab.ssh("cp1", "sudo systemctl start kube-backup.service").success();
+    let good = lab.ssh("cp1", "sudo cat /var/lib/kbootstrap/backup/scheduled/last-good").success();
+    assert!(good.rsplit(' ').next().and_then(|keys| keys.parse::<u32>().ok()) > Some(100), "{good}");
+    let backup = Backup::of(&lab, inventory);
+    lab.edit_inventory(|text| text.replace(&pin, "\n"));
+    restore(&lab, &backup, "3.5.24");
+}
+
+#[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
+fn cluster_of_an_earlier_release_is_restored_and_upgraded() {
+    let earlier = released::program("125e1a7");
+    let (lab, inventory, pin) = pinned("3.5.15", Shape::of(1, 1));
+    let run_earlier = |arguments: &[&str]| {
+        let mut command = lab.command(&earlier);
+        command.args(arguments).env("XDG_STATE_HOME", lab.state_home());
+        Outcome::of(command)
+    };
+    run_earlier(&["up", &inventory, "--yes"]).success();
+    let (to, recipient) = (lab.folder().join("failed.age").display().to_string(), lab.age_key("failed.key").0);
+    assert!(
+        run_earlier(&["backup", &inventory, "--to", &to, "--recipient", &recipient]).failure(1).contains("etcdutl")
+    );
+
+    restore(&lab, &Backup::of(&lab, inventory.clone()), "3.5.15");
+    lab.edit_inventory(|text| text.replace(&pin, ""));
+    lab.kbootstrap(&["upgrade", &inventory, "--to", "1.31.4", "--yes"]).success();
+    assert_runs(&lab, "3.5.24");
+    lab.assert_plan_is_empty(&inventory);
+}
+
+#[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
+fn service_with_etcd_3_5_12_is_restored_and_upgraded() {
+    let (lab, inventory, pin) = pinned("3.5.12", Shape::of(1, 0));
+    lab.edit_inventory(|text| text.to_owned() + "[etcd]\nlayout = \"service\"\n");
+    restored_and_upgraded(&lab, &inventory, &pin, ["3.5.12", "3.5.24"]);
+}
+
+#[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
+fn etcd_3_6_4_is_restored_and_upgraded() {
+    Outcome::of(lab_command(&["assets", "--quiet", "release-1.34.3"])).success();
+    let (lab, inventory, pin) = pinned("3.6.4", Shape::of(1, 0));
+    symlink(asset("release-1.34.3", "pkgs/core:"), lab.folder().join("www/core:")).expect("a link");
+    lab.edit_inventory(|text| text.replace("1.30.3", "1.34.3"));
+    restored_and_upgraded(&lab, &inventory, &pin, ["3.6.4", "3.6.5"]);
+}
+
+fn restored_and_upgraded(lab: &Lab, inventory: &str, pin: &str, [old, new]: [&str; 2]) {
+    lab.kbootstrap(&["up", inventory, "--yes"]).success();
+    restore(lab, &Backup::of(lab, inventory.to_owned()), old);
+    lab.edit_inventory(|text| text.replace(pin, "\n"));
+    lab.kbootstrap(&["up", inventory, "--yes"]).success();
+    assert_runs(lab, new);
+    lab.assert_plan_is_empty(inventory);
+}

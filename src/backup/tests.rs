@@ -176,6 +176,7 @@ async fn backup_is_signed_on_the_node_and_arrives_unchanged() {
             kubernetes: KubeVersion::new(30, 14),
             node: &node,
             etcd: EtcdLayout::Stacked,
+            images: &Default::default(),
             at: "2026-11-21T19:00:00Z".into(),
             name: "one".into(),
             recipients: std::slice::from_ref(&recipient),

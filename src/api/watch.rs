@@ -11,19 +11,20 @@ use serde::de::DeserializeOwned;
 
 use super::{
     KubeError,
-    partial::{DaemonSet, Node, Pod},
+    partial::{DaemonSet, Deployment, Node, Pod},
     view::{self, COREDNS_PODS, PAGE, STATIC_PODS, SYSTEM},
 };
 use crate::model::live::{Live, LiveNode, PodSeen, Rollout};
 use crate::model::name::NodeName;
 
-/// Watches nodes, static pods, CoreDNS's pods and the required DaemonSets.
+/// Watches nodes, static pods, CoreDNS and the required DaemonSets.
 ///
 /// Lost watches are restarted, over a new connection if necessary. Until then the state doesn't change.
 pub(crate) struct Watch {
     changes: BoxStream<'static, Change>,
     nodes: Mirror<NodeName, LiveNode>,
     static_pods: Mirror<(NodeName, String), PodSeen>,
+    coredns: Mirror<(), Rollout>,
     coredns_pods: Mirror<String, PodSeen>,
     daemon_sets: Mirror<String, Rollout>,
 }
@@ -32,6 +33,7 @@ enum Change {
     Node(Event<Node>),
     Static(Event<Pod>),
     Dns(Event<Pod>),
+    DnsRollout(Event<Deployment>),
     Set(Event<DaemonSet>),
     Lost(String),
 }
@@ -44,12 +46,18 @@ impl Watch {
             stream(Api::<Node>::all(client.clone()), config.clone(), Change::Node),
             stream(system(), config.clone().labels(STATIC_PODS), Change::Static),
             stream(system(), config.clone().labels(COREDNS_PODS), Change::Dns),
+            stream(
+                Api::namespaced(client.clone(), SYSTEM),
+                config.clone().fields("metadata.name=coredns"),
+                Change::DnsRollout,
+            ),
             stream(Api::<DaemonSet>::all(client.clone()), config, Change::Set),
         ]);
         Self {
             changes: changes.boxed(),
             nodes: Mirror::default(),
             static_pods: Mirror::default(),
+            coredns: Mirror::default(),
             coredns_pods: Mirror::default(),
             daemon_sets: Mirror::default(),
         }
@@ -68,6 +76,9 @@ impl Watch {
         }
         self.nodes.put(&mut live.nodes);
         self.static_pods.put(&mut live.static_pods);
+        if let Some(listed) = &self.coredns.now {
+            live.coredns = listed.get(&()).cloned();
+        }
         self.coredns_pods.put(&mut live.coredns_pods);
         self.daemon_sets.put(&mut live.daemon_sets);
         Ok(())
@@ -78,6 +89,7 @@ impl Watch {
             Change::Node(event) => self.nodes.take(event, |node| view::node(node.clone())),
             Change::Static(event) => self.static_pods.take(event, view::static_pod),
             Change::Dns(event) => self.coredns_pods.take(event, |pod| Some((pod.name(), pod.seen()))),
+            Change::DnsRollout(event) => self.coredns.take(event, |deployment| Some(((), deployment.rollout()))),
             Change::Set(event) => self.daemon_sets.take(event, view::daemon_set),
             Change::Lost(cause) => return Err(KubeError::Broken { what: String::from("watch the cluster"), cause }),
         }

@@ -16,7 +16,8 @@ fn pinned(version: &str, shape: Shape) -> (Lab, String, String) {
 }
 
 fn restore(lab: &Lab, backup: &Backup<'_>, version: &str) {
-    lab.kbootstrap(&backup.arguments(&["--yes-restore", lab.cluster()])).success();
+    let restored = lab.kbootstrap(&backup.arguments(&["--yes-restore", lab.cluster()]));
+    assert!(restored.ok() && restored.stderr.contains("probe: "), "{restored}");
     backup.assert_restored("cp1");
     assert_runs(lab, version);
 }

@@ -137,6 +137,12 @@ fn coredns(live: &Live) -> Condition {
         ));
     } else if deployment.desired >= 2 && room >= 2 && on.len() < 2 {
         missing.push(String::from("all its pods are on one node"));
+    } else if deployment.desired > 0 && !deployment.is_done() {
+        // The plan goes by this number. After a restore, its controller first waits for the lease of its predecessor.
+        missing.push(format!(
+            "its Deployment counts {} of {} pods as available",
+            deployment.available, deployment.desired
+        ));
     }
     Condition::of("coredns", &missing, || {
         format!("{} ready on {}", ready.len(), on.into_iter().collect::<Vec<_>>().join(", "))
@@ -263,6 +269,10 @@ mod tests {
         assert_eq!(
             broken(&|live| drop(live.coredns_pods.remove("b"))),
             [("coredns", "1 of 2 pods are ready: the others don't exist yet".into())]
+        );
+        assert_eq!(
+            broken(&|live| live.coredns.as_mut().unwrap().available = 0),
+            [("coredns", "its Deployment counts 0 of 2 pods as available".into())]
         );
         assert_eq!(broken(&|live| live.coredns = None), [("coredns", "it isn't deployed".into())]);
     }

@@ -108,10 +108,6 @@ async fn by_api(
             Err(_) if Instant::now() >= until => return Ok(conditions(&live, expected)),
             Err(_) => {}
         }
-        if live.coredns.is_none() {
-            // The Deployment isn't watched: it's created only once, in the last phase of `kubeadm init`.
-            live.coredns = session.call(|client| async move { view::coredns(&client).await }).await?;
-        }
     }
 }
 

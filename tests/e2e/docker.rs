@@ -26,8 +26,8 @@ fn cluster_with_docker_is_created_restored_upgraded_and_removed() {
     assert_eq!(runtimes.success().matches("docker://").count(), 3);
     let info = "sudo docker info -f '{{.CgroupDriver}} {{.LoggingDriver}} {{.LiveRestoreEnabled}}'";
     assert_eq!(lab.ssh("cp1", info).success(), "systemd json-file true");
-    let exec = "-n kube-system exec daemonset/kube-proxy -- echo inside";
-    assert_eq!(lab.kubectl("cp1", exec).success(), "inside");
+    let exec = "-n kube-system exec kube-scheduler-cp2 -- kube-scheduler --version";
+    assert_eq!(lab.kubectl("cp1", exec).success(), "Kubernetes v1.30.3");
 
     // The same program as an archive on a mirror.
     let archive = lab.folder().join("www/cri-dockerd.tgz").display().to_string();

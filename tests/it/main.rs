@@ -1,5 +1,6 @@
 //! The program as a user runs it. These tests use neither the network nor other machines.
 
+mod acceptance;
 mod backup;
 mod blocks;
 mod check;

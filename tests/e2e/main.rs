@@ -5,6 +5,7 @@
 mod blocks;
 mod lab;
 
+mod acceptance;
 mod catalogue;
 mod certs;
 mod conformance;

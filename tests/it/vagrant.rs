@@ -118,15 +118,34 @@ fn down_deletes_only_the_vms_of_the_cluster() {
     assert!(!vms.path("kbootstrap.toml").exists());
 }
 
+/// Runs the Vagrantfile with a fake Vagrant that prints the box's settings, and accepts all others.
+const PRINT_BOX: &str = r#"
+class Vagrant
+  def self.configure(_) = yield(new)
+  def box=(name); puts name; end
+  def box_url=(url); puts url; end
+  def method_missing(*) = self
+end
+load ARGV[0]
+"#;
+
 #[test]
-fn the_vagrantfile_is_valid_ruby() {
-    let checked = match Command::new("ruby").arg("-c").arg(vagrant().join("Vagrantfile")).output() {
-        Err(error) if error.kind() == ErrorKind::NotFound => {
-            // Unlike `eprintln!`, this is also shown if the test passes.
-            writeln!(stderr(), "skipped vagrant/Vagrantfile: ruby isn't installed").unwrap();
-            return;
-        }
-        checked => checked.unwrap(),
+fn the_vagrantfile_takes_a_box_by_name_or_url() {
+    if Command::new("ruby").arg("-v").output().is_err_and(|error| error.kind() == ErrorKind::NotFound) {
+        // Unlike `eprintln!`, this is also shown if the test passes.
+        writeln!(stderr(), "skipped vagrant/Vagrantfile: ruby isn't installed").unwrap();
+        return;
+    }
+    let settings = |variables: &[(&str, &str)]| {
+        let mut ruby = Command::new("ruby");
+        ruby.args(["-e", PRINT_BOX]).arg(vagrant().join("Vagrantfile")).env_remove("BOX").env_remove("BOX_URL");
+        let output = ruby.envs(variables.iter().copied()).output().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8(output.stdout).unwrap()
     };
-    assert!(checked.status.success(), "{}", String::from_utf8_lossy(&checked.stderr));
+    assert_eq!(settings(&[]), "bento/ubuntu-24.04\n");
+    assert_eq!(settings(&[("BOX", "a/b"), ("BOX_URL", "file:///a.json")]), "a/b\nfile:///a.json\n");
+    let [one, other] = ["file:///a.box", "file:///b.box"].map(|url| settings(&[("BOX_URL", url)]));
+    assert!(one.starts_with("kbootstrap-") && one.ends_with("\nfile:///a.box\n"), "{one}");
+    assert_ne!(one.lines().next(), other.lines().next(), "Vagrant would take the first box for the second URL");
 }

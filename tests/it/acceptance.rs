@@ -51,8 +51,9 @@ impl Test {
 
     /// Runs a shell command in which `$ACCEPTANCE` is the script with the fake program.
     fn shell(&self, command: &str, input: &str) -> Ran {
-        let mut child = Command::new("sh")
-            .args(["-c", command])
+        // Tests that run as a background job inherit an ignored SIGINT, which bash can't trap.
+        let mut child = Command::new("env")
+            .args(["--default-signal=INT", "sh", "-c", command])
             .current_dir(self.0.path())
             .env_clear()
             .env("PATH", "/usr/bin:/bin")

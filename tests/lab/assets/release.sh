@@ -1,6 +1,6 @@
 # release.sh VERSION ETCD COREDNS PAUSE CRI-TOOLS KUBERNETES-CNI [REVISION]: everything that belongs to one version of
 # Kubernetes: its images, and a signed repository with the layout and the packages of pkgs.k8s.io.
-# uses: image.sh image.py
+# uses: image.sh image.py sign.sh
 version=$1 etcd=$2 coredns=$3 pause=$4 cri_tools=$5 cni=$6 revision=${7:-1.1}
 . "$(dirname "$0")/image.sh"
 minor=${version%.*}
@@ -66,10 +66,5 @@ apt-ftparchive packages . > Packages
 gzip -k Packages
 apt-ftparchive -o APT::FTPArchive::Release::Origin="lab" -o APT::FTPArchive::Release::Label="v$minor" release . > "$work/Release"
 mv "$work/Release" Release
-# gpg writes into its folder, and this asset may not: a copy.
-cp -r "$ASSET_KEYS/gnupg" "$work/gnupg"
-export GNUPGHOME=$work/gnupg
-gpg --batch --yes --clearsign -o InRelease Release
-gpg --batch --yes --armor --detach-sign -o Release.gpg Release
-gpgconf --kill all
-cp "$ASSET_KEYS/signing-key.asc" Release.key
+. "$(dirname "$0")/sign.sh"
+sign_repository "$minor"

@@ -81,8 +81,8 @@ fn warnings(spec: &ClusterSpec) -> Vec<String> {
     let others = spec.backup.s3.iter().map(|s3| &s3.credentials).chain(spec.manifests.iter().map(|set| &set.path));
     let images = spec.images.ca.iter().chain(&spec.images.credentials);
     let cas = spec.ca_files().map(|(_, ca)| &ca.path);
-    let files: BTreeSet<&PathBuf> =
-        keys.chain(others).chain(images).chain(cas).chain(spec.runtime.cri_dockerd_file()).collect();
+    let downloads = spec.repository.key_file.iter().map(|file| &file.path).chain(spec.runtime.cri_dockerd_file());
+    let files: BTreeSet<&PathBuf> = keys.chain(others).chain(images).chain(cas).chain(downloads).collect();
     let missing = files.into_iter().filter(|path| !path.exists());
     let missing = missing.map(|path| format!("{} not found on this machine", path.display()));
     spec.release.notice().into_iter().chain(missing).collect()

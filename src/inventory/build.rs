@@ -19,6 +19,7 @@ use crate::model::manifest::ManifestFolder;
 use crate::model::mirror::ImagesSpec;
 use crate::model::net::Families;
 use crate::model::oidc::{ClaimMapping, NamePrefix, OidcSpec, TokenText};
+use crate::model::package::KeyFile;
 use crate::model::proxy::ProxySpec;
 use crate::model::s3::{S3Spec, S3Word};
 
@@ -143,6 +144,8 @@ fn repository(given: raw::Repository) -> RepositorySpec {
     let mut repository = RepositorySpec::default();
     set(&mut repository.url, given.url);
     set(&mut repository.key_fingerprint, given.key_fingerprint);
+    repository.key_url = given.key_url.map(|url| url.value);
+    repository.key_file = given.key_file.map(|path| KeyFile { content: credentials::signing_key(&path), path });
     repository
 }
 

@@ -66,6 +66,18 @@ pub fn certificates(path: &Path) -> Option<String> {
     (valid && text.contains("-----BEGIN CERTIFICATE-----") && !text.contains("PRIVATE KEY")).then_some(text)
 }
 
+/// The content of a file that should be a public signing key.
+///
+/// # Errors
+/// It can't be read, or it isn't a small, regular file.
+pub fn signing_key(path: &Path) -> Result<Vec<u8>, String> {
+    let file = fs::metadata(path).map_err(|why| why.to_string())?;
+    if !file.is_file() || file.len() > 64 << 10 {
+        return Err("this is not a file of at most 64 KiB".to_owned());
+    }
+    fs::read(path).map_err(|why| why.to_string())
+}
+
 /// If there are several sections, the first one counts.
 fn key(text: &str) -> Option<Secret<String>> {
     let value = |wanted: &str| {

@@ -71,6 +71,8 @@ pub const KEYS: &[Key] = &[
     key("ssh.timeout", Live, "10s", "timeout for connecting, the handshake and authentication, each"),
     key("repository.url", Live, "https://pkgs.k8s.io", "base URL of the Kubernetes package repositories"),
     key("repository.key-fingerprint", Live, "the key of pkgs.k8s.io", "fingerprint of the only signing key trusted for them"),
+    key("repository.key-url", Live, "none", "URL where nodes download a renewed copy of that key"),
+    key("repository.key-file", Live, "none", "file on your machine with a renewed copy of that key"),
     key("proxy.url", Live, "none", "HTTP proxy for everything that nodes download: http://HOST:PORT"),
     key("proxy.no-proxy", Live, "none", "hosts, domains and networks that nodes reach directly, in addition to the cluster's own"),
     key("images.mirrors", Live, "none", "registries to pull from instead: \"docker.io\" = \"https://HOST/PATH\""),

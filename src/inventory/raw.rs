@@ -27,7 +27,7 @@ use crate::model::mirror::{Mirror, RegistryName};
 use crate::model::name::{ClusterName, DnsName, Host, NodeName, SetName};
 use crate::model::net::Cidr;
 use crate::model::oidc::{Issuer, NamePrefix, TokenText};
-use crate::model::package::{BaseUrl, KeyFingerprint, PackageName, PackageVersion};
+use crate::model::package::{BaseUrl, KeyFingerprint, KeyUrl, PackageName, PackageVersion};
 use crate::model::proxy::{NoProxy, ProxyUrl};
 use crate::model::release::Release;
 use crate::model::s3::{S3Endpoint, S3Prefix, S3Word};
@@ -124,6 +124,8 @@ impl Ssh {
 pub struct Repository {
     pub url: Option<At<BaseUrl>>,
     pub key_fingerprint: Option<At<KeyFingerprint>>,
+    pub key_url: Option<At<KeyUrl>>,
+    pub key_file: Option<PathBuf>,
 }
 
 /// `[proxy]`

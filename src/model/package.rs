@@ -1,5 +1,7 @@
 //! Debian packages: names, versions, repositories and their keys.
 
+use std::path::PathBuf;
+
 use super::invalid::{Invalid, checked_text};
 use super::version::KubeVersion;
 
@@ -68,6 +70,33 @@ impl BaseUrl {
     }
 }
 
+/// URL of a signing key: a [`BaseUrl`] that may have a query.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct KeyUrl(String);
+checked_text!(KeyUrl);
+
+impl KeyUrl {
+    fn check(text: &str) -> Result<(), Invalid> {
+        let (base, query) = text.split_once('?').unwrap_or((text, ""));
+        BaseUrl::check(base)?;
+        if query.bytes().all(|b| b.is_ascii_alphanumeric() || b"-._~%&=+:/,".contains(&b)) {
+            return Ok(());
+        }
+        Err(Invalid::new(format!("`{}` is not a valid URL", text.escape_debug()))
+            .hint("after `?`, write special characters in percent-encoding"))
+    }
+}
+
+/// A file with a copy of a signing key, on the operator's machine.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
+#[serde(transparent)]
+pub struct KeyFile {
+    pub path: PathBuf,
+    /// Its content, or why it can't be read.
+    #[serde(skip)]
+    pub content: Result<Vec<u8>, String>,
+}
+
 /// Fingerprint of an OpenPGP key: 40 hex digits, stored in upper case.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct KeyFingerprint(String);
@@ -109,6 +138,14 @@ super::invalid::serde_as_text!(KeyFingerprint);
 
 /// The newest minor version with a repository at pkgs.k8s.io, independent of what kbootstrap supports.
 const NEWEST_MINOR: u16 = 37;
+/// The oldest minor version that is searched for a renewed key.
+const OLDEST_MINOR: u16 = 30;
+/// How many minor versions above the newest known one are searched: those of more than a year.
+const FUTURE_MINORS: u16 = 4;
+
+const UPSTREAM: &str = "https://pkgs.k8s.io";
+/// The build service that signs the packages has a renewed key before any repository has.
+pub const BUILD_SERVICE_KEY: &str = "https://build.opensuse.org/projects/isv:kubernetes/signing_keys/download?kind=gpg";
 
 /// The Kubernetes package repository, and the only key that is trusted for it.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
@@ -117,13 +154,19 @@ pub struct RepositorySpec {
     pub url: BaseUrl,
     /// Fingerprint of the signing key. Default: the key of pkgs.k8s.io.
     pub key_fingerprint: KeyFingerprint,
+    /// Another place where nodes download a copy of the key.
+    pub key_url: Option<KeyUrl>,
+    /// A copy of the key that nodes get from the operator.
+    pub key_file: Option<KeyFile>,
 }
 
 impl Default for RepositorySpec {
     fn default() -> Self {
         Self {
-            url: BaseUrl("https://pkgs.k8s.io".to_owned()),
+            url: BaseUrl(UPSTREAM.to_owned()),
             key_fingerprint: KeyFingerprint("DE15B14486CD377B9E876E1A234654DA9A296436".to_owned()),
+            key_url: None,
+            key_file: None,
         }
     }
 }
@@ -139,7 +182,22 @@ impl RepositorySpec {
     pub fn key_urls(&self, version: KubeVersion) -> Vec<String> {
         let newest = KubeVersion::new(NEWEST_MINOR, 0);
         let versions = if newest.minor() > version.minor() { vec![newest, version] } else { vec![version] };
-        versions.into_iter().map(|version| format!("{}Release.key", self.deb_url(version))).collect()
+        let published = versions.into_iter().map(|version| format!("{}Release.key", self.deb_url(version)));
+        self.key_url.iter().map(ToString::to_string).chain(published).collect()
+    }
+
+    /// Where else a renewed copy can be, the likeliest first. Users of a mirror or of `key-url` expect no other host.
+    pub fn search_urls(&self, version: KubeVersion) -> Vec<String> {
+        let newest = NEWEST_MINOR.max(version.minor());
+        let key = |channel: &str, minor: u16| format!("{}/core:/{channel}:/v1.{minor}/deb/Release.key", self.url);
+        let stable = |minor| key("stable", minor);
+        let mut urls: Vec<String> = (newest + 1..=newest + FUTURE_MINORS).map(stable).collect();
+        urls.push(key("prerelease", newest + 1));
+        urls.extend((OLDEST_MINOR..newest).rev().filter(|minor| *minor != version.minor()).map(stable));
+        if self.url.as_str() == UPSTREAM && self.key_url.is_none() {
+            urls.insert(0, BUILD_SERVICE_KEY.to_owned());
+        }
+        urls
     }
 }
 
@@ -160,6 +218,38 @@ mod tests {
         assert_eq!(repository.key_urls(KubeVersion::new(38, 0)).len(), 1);
         assert!(BaseUrl::new(repository.url.as_str()).is_ok());
         assert!(KeyFingerprint::new(repository.key_fingerprint.as_str()).is_ok());
+    }
+
+    #[test]
+    fn every_minor_version_is_asked_once() {
+        let repository = RepositorySpec::default();
+        for wanted in [30, 34, 37, 38].map(|minor| KubeVersion::new(minor, 0)) {
+            let all = [repository.key_urls(wanted), repository.search_urls(wanted)].concat();
+            for minor in 30..=41 {
+                let url = format!("https://pkgs.k8s.io/core:/stable:/v1.{minor}/deb/Release.key");
+                assert_eq!(all.iter().filter(|one| **one == url).count(), 1, "{url} for {wanted}");
+            }
+            assert!(all.iter().any(|url| url == BUILD_SERVICE_KEY));
+        }
+    }
+
+    #[test]
+    fn only_the_users_own_hosts_are_asked() {
+        let version = KubeVersion::new(30, 14);
+        let mirror = RepositorySpec { url: BaseUrl::new("https://mirror.example").unwrap(), ..Default::default() };
+        assert!(mirror.search_urls(version).iter().all(|url| url.starts_with("https://mirror.example/")));
+        let url = "https://keys.example/download?name=k8s";
+        let named = RepositorySpec { key_url: Some(KeyUrl::new(url).unwrap()), ..Default::default() };
+        assert_eq!(named.key_urls(version)[0], url);
+        assert!(named.search_urls(version).iter().all(|url| url.starts_with("https://pkgs.k8s.io/")));
+    }
+
+    #[test]
+    fn url_of_a_key_may_have_a_query() {
+        assert!(KeyUrl::new(BUILD_SERVICE_KEY).is_ok());
+        for bad in ["", "file:///key", "https://u:p@a/key", "https://a/key?a b", "https://a/key?$(id)"] {
+            assert!(KeyUrl::new(bad).is_err(), "{bad}");
+        }
     }
 
     #[test]

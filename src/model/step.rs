@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::{mode::Mode, op::Late, runtime::RuntimeKind, timeout::Timeout};
+use super::{mode::Mode, op::Late, package::KeyFile, runtime::RuntimeKind, timeout::Timeout};
 
 /// The id of a step, such as `runtime.config`: stage, dot, name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -188,8 +188,12 @@ pub struct Repository {
     pub name: String,
     /// The text after `deb [signed-by=…]`: URL and suite.
     pub source: String,
-    /// Where the signing key is published. The copy with the latest expiry date is used.
+    /// Where the signing key is published. All copies are merged.
     pub key_urls: Vec<String>,
+    /// Where to search for a renewed copy if those expire soon.
+    pub search_urls: Vec<String>,
+    /// The operator's copy.
+    pub key_file: Option<KeyFile>,
     /// The full fingerprint of the signing key: 40 hex digits in upper case. Any other key is refused.
     pub fingerprint: String,
     /// Shell text that makes a script use the proxy; empty without one.
@@ -307,8 +311,8 @@ pub enum Assert {
 /// Tests that run on the machine before any change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Probe {
-    /// The package repository answers. `index` is the URL of its index.
-    Repository { index: String },
+    /// The package repository answers, and apt accepts its signature.
+    Repository(Repository),
     /// The image registries answer.
     Registry { urls: Vec<String> },
     /// The disk for etcd's data is fast enough.

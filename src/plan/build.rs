@@ -85,7 +85,7 @@ pub(super) fn node_items(steps: &[Step], context: &Context) -> Vec<Item> {
         .any(|item| matches!(&item.verdict, Verdict::Change(change) if step::begins_member(context, change)));
     for (step, item) in judged.iter().zip(&mut items) {
         let needed = match &step.kind {
-            StepKind::Probe(Probe::Repository { .. }) => needs_packages,
+            StepKind::Probe(Probe::Repository(_)) => needs_packages || installs,
             StepKind::Probe(Probe::Registry { .. }) => needs_images,
             StepKind::Probe(Probe::EtcdDisk) => begins_member,
             StepKind::Repository(_) => installs,

@@ -97,10 +97,7 @@ fn resolve(template: &Template, spec: &ClusterSpec, node: &NodeSpec, before: &[S
             StepKind::Images(Images { runtime: spec.runtime_of(node), names: all })
         }
         TemplateKind::Assert(assert) => StepKind::Assert(*assert),
-        TemplateKind::ProbeRepository(name) => {
-            let repository = values::repository(*name, spec);
-            StepKind::Probe(Probe::Repository { index: format!("{}InRelease", repository.url()) })
-        }
+        TemplateKind::ProbeRepository(name) => StepKind::Probe(Probe::Repository(values::repository(*name, spec))),
         TemplateKind::ProbeRegistry(urls) => {
             StepKind::Probe(Probe::Registry { urls: given(urls, |name| values::urls(name, spec, node)) })
         }

@@ -67,6 +67,8 @@ pub fn repository(name: Name, spec: &ClusterSpec) -> Repository {
             name: "kubernetes".to_owned(),
             source: render::packages::repository_source(spec),
             key_urls: spec.repository.key_urls(spec.kubernetes()),
+            search_urls: spec.repository.search_urls(spec.kubernetes()),
+            key_file: spec.repository.key_file.clone(),
             fingerprint: spec.repository.key_fingerprint.to_string(),
             proxy: String::new(),
         },

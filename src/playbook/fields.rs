@@ -269,6 +269,8 @@ fn repository(table: &mut Table<'_>, base: Option<&TemplateKind>) -> Option<Temp
         name: name?,
         source: source?,
         key_urls: vec![key_url?],
+        search_urls: Vec::new(),
+        key_file: None,
         fingerprint: fingerprint?,
         proxy: String::new(),
     };

@@ -5,7 +5,7 @@ mod disk;
 
 pub use disk::{REMARK, begins_member};
 
-use super::{Context, op};
+use super::{Context, op, repository};
 use crate::{
     model::{plan::Verdict, step::Probe},
     render, shell,
@@ -17,8 +17,10 @@ const PROBE_S: u32 = 120;
 pub fn judge(probe: &Probe, context: &Context<'_>) -> Verdict {
     let proxy = include_str!("probe/login.sh").to_owned() + &render::proxy::exports(context.spec);
     let (kind, what, script) = match probe {
-        Probe::Repository { index } => {
-            let script = shell::file(include_str!("probe/repository.sh"), &[("kb_index", index)]);
+        Probe::Repository(repository) => {
+            let index = format!("{}InRelease", repository.url());
+            let script = repository::trial(repository, context)
+                .unwrap_or_else(|| shell::file(include_str!("probe/repository.sh"), &[("kb_index", &index)]));
             ("probe.repository", format!("fetch {index}"), proxy + &script)
         }
         Probe::EtcdDisk if context.spec.is_member(context.node) => {

@@ -11,10 +11,14 @@ use crate::{
         observe::{ContentRead, FileSeen, Read, Seen},
         plan::{Notice, Verdict},
         step::Repository,
+        version::KubeVersion,
     },
     shell,
 };
 use key::{Copies, day, until};
+
+/// The functions `kb_explain` and `kb_is_version_3`.
+const EXPLAIN: &str = include_str!("repository/explain.sh");
 
 struct Paths {
     list: String,
@@ -38,8 +42,9 @@ fn line(repository: &Repository, paths: &Paths) -> String {
 
 pub fn reads(repository: &Repository) -> Vec<Read> {
     let paths = paths(repository);
-    let key = key::read(repository, &paths);
-    let line = sha256(line(repository, &paths).as_bytes());
+    let line = line(repository, &paths);
+    let key = key::read(repository, &paths, &line);
+    let line = sha256(line.as_bytes());
     vec![
         Read::File { path: paths.list, content: ContentRead::Unless(line) },
         Read::File { path: paths.keyring, content: ContentRead::Always },
@@ -53,23 +58,25 @@ pub fn judge(repository: &Repository, context: &Context<'_>) -> Verdict {
     let Some(copies) = Copies::of(repository, &paths, context.seen) else {
         return Verdict::Unknown(format!("the key of {} was not checked", repository.url()));
     };
-    let key = match copies.best() {
+    let key = match copies.merged() {
         Ok(key) => key,
         Err(refusal) => return Verdict::Refused(refusal),
     };
     let file = |path: &str| context.seen.files.get(path).unwrap_or(&FileSeen::Absent);
     let (mut diff, mut new_key) = (Vec::new(), String::new());
-    let valid = format!("key {} (expires: {})", key.fingerprint, day(until(key)));
-    let readable = matches!(file(&paths.keyring), FileSeen::File { mode, .. } if mode & 0o444 == 0o444);
-    if copies.own.as_ref() != Some(key) || !readable {
+    let valid = format!("key {} (expires: {})", key.fingerprint, day(until(&key)));
+    let digest = sha256(key.packets());
+    if !matches!(file(&paths.keyring), FileSeen::File { mode, sha256, .. } if mode & 0o444 == 0o444 && *sha256 == digest)
+    {
         diff.push(match (&copies.own, file(&paths.keyring)) {
-            (Some(own), _) if own != key => {
-                diff::value(&format!("{}: key expires", paths.keyring), &day(until(own)), &day(until(key)))
+            (Some(own), _) if until(own) != until(&key) => {
+                diff::value(&format!("{}: key expires", paths.keyring), &day(until(own)), &day(until(&key)))
             }
+            (Some(own), _) if *own != key => format!("~ {}: more self-signatures of {valid}", paths.keyring),
             (_, FileSeen::Absent) => format!("+ {}: {valid}", paths.keyring),
             _ => format!("~ {}: {valid}", paths.keyring),
         });
-        new_key = STANDARD.encode(&key.packets);
+        new_key = STANDARD.encode(key.packets());
     }
     let wanted = line(repository, &paths);
     match context.seen.text(&paths.list) {
@@ -77,7 +84,7 @@ pub fn judge(repository: &Repository, context: &Context<'_>) -> Verdict {
         Some(there) => diff.extend(diff::lines(&there, &wanted)),
         None => diff.push(format!("+ {}: {}", paths.list, wanted.trim_end())),
     }
-    let stamp = format!("{} {} {}\n", key.fingerprint, sha256(&key.packets), until(key));
+    let stamp = format!("{} {digest} {}\n", key.fingerprint, until(&key));
     if diff.is_empty() && !context.seen.has_text(&paths.stamp, &stamp) {
         diff.push(format!("~ {}: {valid}", paths.stamp));
     }
@@ -86,6 +93,26 @@ pub fn judge(repository: &Repository, context: &Context<'_>) -> Verdict {
     }
     let what = format!("trust {} only for {}", repository.fingerprint, repository.source);
     op::change(diff, vec![op::node("apt.repository", what, script(&paths, &new_key, &wanted, &stamp), 600)])
+}
+
+/// A script that tests whether apt accepts the repository with the key that the step will install. `None` without such a key,
+/// and if the node has this source and the packages of Kubernetes: then it doesn't depend on the answer.
+pub fn trial(repository: &Repository, context: &Context<'_>) -> Option<String> {
+    let (paths, seen) = (paths(repository), context.seen);
+    let is_installed = |name: &&str| {
+        let package = seen.packages.get(*name).filter(|package| package.broken.is_none());
+        package.and_then(|package| KubeVersion::of_package(package.version.as_deref()?))
+            == Some(context.spec.kubernetes())
+    };
+    if seen.has_text(&paths.list, &line(repository, &paths))
+        && ["kubeadm", "kubelet", "kubectl"].iter().all(is_installed)
+    {
+        return None;
+    }
+    let key = STANDARD.encode(Copies::of(repository, &paths, seen)?.merged().ok()?.packets());
+    let script =
+        shell::file(include_str!("repository/trial.sh"), &[("kb_source", &repository.source), ("kb_key", &key)]);
+    Some(EXPLAIN.to_owned() + &script)
 }
 
 /// A remark about the key that the step can't act on.
@@ -106,7 +133,7 @@ fn script(paths: &Paths, key: &str, line: &str, stamp: &str) -> String {
             ("kb_stamped", &stamp),
         ],
     );
-    apt::FUNCTIONS.to_owned() + &script
+    [apt::FUNCTIONS, EXPLAIN, &script].concat()
 }
 
 #[cfg(test)]

@@ -77,8 +77,13 @@ fn endpoint_kind(value: &Value<'_>) -> Option<At<EndpointKind>> {
 }
 
 /// `[repository]`
-pub fn repository(mut table: Table<'_>) -> Repository {
-    let repository = Repository { url: table.parsed("url"), key_fingerprint: table.parsed("key-fingerprint") };
+pub fn repository(mut table: Table<'_>, places: &Places) -> Repository {
+    let repository = Repository {
+        url: table.parsed("url"),
+        key_fingerprint: table.parsed("key-fingerprint"),
+        key_url: table.parsed("key-url"),
+        key_file: path(&mut table, "key-file", places),
+    };
     table.finish(elsewhere);
     repository
 }

@@ -10,6 +10,7 @@ use crate::{
         node::Role,
         observe::{FileSeen, PackageSeen},
         op::{ClusterOp, Work},
+        plan::Verdict,
         rolling::{Budget, MaxUnavailable},
     },
     plan::expand,
@@ -219,6 +220,19 @@ fn waits(plan: &Plan, node: &str) -> Vec<Gate> {
     let chain = plan.chains.iter().find(|chain| chain.owner == Owner::Node(name(node))).unwrap();
     let all = chain.items.iter().flat_map(|item| item.waits.clone());
     all.filter(|gate| !matches!(gate, Gate::AllPreflightPassed | Gate::Downloaded(_) | Gate::Prepared)).collect()
+}
+
+/// An upgrade to another patch changes no source, but apt may refuse the one that a node has.
+#[test]
+fn repository_is_checked_for_packages_alone() {
+    let mut world = World::new("1.30.14");
+    world.kubelet("w1", "1.30.13");
+    // Without copies of the key, the repository's step is no change.
+    world.seen("w1").commands.clear();
+    let plan = world.plan();
+    let chain = plan.chains.iter().find(|chain| chain.owner == Owner::Node(name("w1"))).unwrap();
+    let check = chain.items.iter().find(|item| item.step.as_str() == "preflight.repository").unwrap();
+    assert!(matches!(check.verdict, Verdict::Probe(_)), "{:?}", check.verdict);
 }
 
 #[test]

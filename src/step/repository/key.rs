@@ -1,8 +1,8 @@
-//! Selects the copy of a repository's key that a node should have.
+//! Makes the key that a node should have from all copies of it.
 //!
 //! Upstream renews a key by publishing it with a later expiry date, but not for every minor version (kubernetes/release#3818).
-//! So kbootstrap fetches several copies and uses the one with the latest expiry date. The node fetches them, because it may
-//! have a mirror or proxy that the operator's machine can't use, and kbootstrap compares them.
+//! So kbootstrap fetches several copies and merges them. The node fetches them, because it may have a mirror or proxy that the
+//! operator's machine can't use, and kbootstrap verifies them.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use time::{OffsetDateTime, macros::format_description};
@@ -12,6 +12,7 @@ use crate::{
     facts::openpgp::PublicKey,
     model::{
         observe::{FileSeen, Read, Seen},
+        package::{BUILD_SERVICE_KEY, RepositorySpec},
         plan::{Notice, Refusal},
         step::Repository,
     },
@@ -25,19 +26,40 @@ fn id(repository: &Repository) -> String {
     format!("repository.{}.key", repository.name)
 }
 
-/// Fetches the published copies, unless the stamp shows that the node's copy is still valid for long.
-pub fn read(repository: &Repository, paths: &Paths) -> Read {
+/// Fetches the published copies, unless the node has this source line, and the stamp shows that its copy is valid for long.
+pub fn read(repository: &Repository, paths: &Paths, line: &str) -> Read {
     let script = shell::file(
         include_str!("key.sh"),
         &[
             ("kb_stamp", &paths.stamp),
             ("kb_keyring", &paths.keyring),
+            ("kb_list", &paths.list),
+            ("kb_line", &line.trim_end()),
             ("kb_fingerprint", &repository.fingerprint),
             ("kb_soon_s", &SOON_S),
+            ("kb_file_expires", &from_file(repository).ok().flatten().map_or(0, |key| until(&key))),
             ("kb_urls", &repository.key_urls.join(" ")),
+            ("kb_search", &repository.search_urls.join(" ")),
         ],
     );
-    Read::Command { id: id(repository), script: repository.proxy.clone() + &script }
+    Read::Command { id: id(repository), script: [&repository.proxy, include_str!("expiry.sh"), &script].concat() }
+}
+
+/// Parses a copy of the repository's key. The error names the place that it's from.
+fn parse(repository: &Repository, place: &str, content: &[u8]) -> Result<PublicKey, String> {
+    let key = PublicKey::parse(content).map_err(|why| format!("{place}: {why}"))?;
+    if key.fingerprint == repository.fingerprint {
+        return Ok(key);
+    }
+    Err(format!("the key at {place} is {}, but {} is expected", key.fingerprint, repository.fingerprint))
+}
+
+/// The operator's copy, if the inventory names one.
+fn from_file(repository: &Repository) -> Result<Option<PublicKey>, String> {
+    let Some(file) = &repository.key_file else { return Ok(None) };
+    let place = file.path.display().to_string();
+    let content = file.content.as_ref().map_err(|why| format!("{place}: {why}"))?;
+    parse(repository, &place, content).map(Some)
 }
 
 /// The node's copy of the key and the published ones.
@@ -48,6 +70,8 @@ pub struct Copies<'a> {
     /// The node's copy.
     pub own: Option<PublicKey>,
     offered: Vec<PublicKey>,
+    /// What the search for a renewed copy has found.
+    found: Vec<PublicKey>,
     /// Why other copies can't be used.
     problems: Vec<String>,
 }
@@ -56,26 +80,24 @@ impl<'a> Copies<'a> {
     /// `None` if the key wasn't checked.
     pub fn of(repository: &'a Repository, paths: &Paths, seen: &Seen) -> Option<Self> {
         let answer = seen.output(&id(repository))?;
-        let is_wanted = |key: &PublicKey| key.fingerprint == repository.fingerprint;
         let own = match seen.files.get(&paths.keyring) {
-            Some(FileSeen::File { content: Some(content), .. }) => PublicKey::parse(content).ok().filter(is_wanted),
+            Some(FileSeen::File { content: Some(content), .. }) => parse(repository, &paths.keyring, content).ok(),
             _ => None,
         };
         #[expect(clippy::cast_possible_truncation, reason = "seconds since 1970")]
         let now = seen.facts.clock.unix as i64;
-        let mut copies = Self { repository, now, own, offered: Vec::new(), problems: Vec::new() };
-        for line in answer.lines() {
+        let mut copies = Self { repository, now, own, offered: Vec::new(), found: Vec::new(), problems: Vec::new() };
+        // Verifying takes time, and a node could send any number of copies.
+        for line in answer.lines().take(2 * repository.key_urls.len() + repository.search_urls.len()) {
             match *line.splitn(3, ' ').collect::<Vec<_>>() {
                 ["key", index, text] => {
-                    let url = index.parse().ok().and_then(|index: usize| repository.key_urls.get(index));
-                    let url = url.map_or("the repository", String::as_str);
-                    match PublicKey::parse(&STANDARD.decode(text).unwrap_or_default()) {
-                        Ok(key) if is_wanted(&key) => copies.offered.push(key),
-                        Ok(key) => copies.problems.push(format!(
-                            "the key at {url} is {}, but {} is expected",
-                            key.fingerprint, repository.fingerprint
-                        )),
-                        Err(why) => copies.problems.push(format!("{url}: {why}")),
+                    let content = STANDARD.decode(text).unwrap_or_default();
+                    match index.parse().ok().and_then(|index: usize| repository.key_urls.get(index)) {
+                        Some(url) => match parse(repository, url, &content) {
+                            Ok(key) => copies.offered.push(key),
+                            Err(why) => copies.problems.push(why),
+                        },
+                        None => copies.found.extend(parse(repository, "", &content).ok()),
                     }
                 }
                 ["failed", ..] => {
@@ -87,49 +109,58 @@ impl<'a> Copies<'a> {
         Some(copies)
     }
 
-    /// The copy with the latest expiry date, preferring the node's own.
+    /// One key with the self-signatures of all copies.
     ///
     /// # Errors
-    /// None of them is valid.
-    pub fn best(&self) -> Result<&PublicKey, Refusal> {
-        let all = || self.own.iter().chain(&self.offered);
-        let valid = all().filter(|key| until(key) > self.now);
-        if let Some(best) = valid.reduce(|best, key| if until(key) > until(best) { key } else { best }) {
-            return Ok(best);
-        }
+    /// There is no copy, the key has expired, or the operator's file isn't this key.
+    pub fn merged(&self) -> Result<PublicKey, Refusal> {
+        let given = from_file(self.repository).map_err(|why| {
+            Refusal::new(
+                format!("can't use `key-file` of [repository]: {why}"),
+                "set it to a file with only the repository's public key, such as a Release.key, or remove it",
+            )
+        })?;
         let from = self.repository.url();
-        Err(match all().max_by_key(|key| until(key)) {
-            Some(expired) => Refusal {
-                reason: format!(
-                    "the signing key of {from} expired on {}, and {}",
-                    day(until(expired)),
-                    self.no_later_copy()
-                ),
-                hint: "packages can't be installed until the key is renewed: then run the same command again, \
-                       or set `url` in [repository] to a mirror with a valid key"
-                    .to_owned(),
-            },
-            None => Refusal {
-                reason: format!("no signing key for {from}: {}", self.problems.join("; ")),
-                hint:
-                    "check that the node can reach the repository, or set `url` and `key-fingerprint` in [repository]"
-                        .to_owned(),
-            },
-        })
+        let mut usual = self.own.iter().chain(&self.offered).chain(&given);
+        let Some(first) = usual.next() else {
+            return Err(Refusal::new(
+                format!("no signing key for {from}: {}", self.problems.join("; ")),
+                "check that the node can reach the repository, or set `url` and `key-fingerprint` in [repository]",
+            ));
+        };
+        let mut key = usual.fold(first.clone(), PublicKey::merged);
+        // Only a renewal counts, so that a plan doesn't depend on which other places have answered.
+        let renewed = self.found.iter().map(|copy| key.clone().merged(copy)).max_by_key(until);
+        if let Some(renewed) = renewed.filter(|renewed| until(renewed) > until(&key)) {
+            key = renewed;
+        }
+        if until(&key) > self.now {
+            return Ok(key);
+        }
+        Err(Refusal::new(
+            format!("the signing key of {from} expired on {}, and {}", day(until(&key)), self.no_later_copy()),
+            format!(
+                "packages can't be installed until the key is renewed: then run the same command again{}",
+                self.other_ways()
+            ),
+        ))
     }
 
-    /// Warns if even the best copy expires soon.
+    /// Warns if the key expires soon.
     pub fn notice(&self) -> Option<Notice> {
-        let (text, hint) = match self.best() {
-            Ok(key) if until(key) > self.now + SOON_S => return None,
+        let (text, hint) = match self.merged() {
+            Ok(key) if until(&key) > self.now + SOON_S => return None,
             Ok(key) => (
                 format!(
                     "the signing key of {} expires on {}, and {}",
                     self.repository.url(),
-                    day(until(key)),
+                    day(until(&key)),
                     self.no_later_copy()
                 ),
-                "run `kbootstrap up` again before that day: it installs the renewed key on the nodes".to_owned(),
+                format!(
+                    "run `kbootstrap up` again when the key is renewed: it installs it on the nodes{}",
+                    self.other_ways()
+                ),
             ),
             Err(Refusal { reason, hint }) => (reason, hint),
         };
@@ -137,16 +168,31 @@ impl<'a> Copies<'a> {
     }
 
     fn no_later_copy(&self) -> String {
-        match &self.offered[..] {
-            [] => format!("no other copy is available: {}", self.problems.join("; ")),
-            _ => "the repository has no renewed copy".to_owned(),
+        let problems = self.problems.join("; ");
+        match (self.offered.is_empty(), problems.is_empty()) {
+            (true, _) => format!("no other copy is available: {problems}"),
+            (false, true) => "the repository has no renewed copy".to_owned(),
+            (false, false) => format!("the repository has no renewed copy; {problems}"),
         }
+    }
+
+    /// The end of a hint: how to supply a renewed copy.
+    fn other_ways(&self) -> String {
+        // Only the inventory's repository is searched.
+        if self.repository.search_urls.is_empty() {
+            return ". If it's published elsewhere, change `key-url` of the playbook's step".to_owned();
+        }
+        let ways = ". If you have a renewed copy, set `key-file` or `key-url` in [repository]";
+        if self.repository.fingerprint == RepositorySpec::default().key_fingerprint.as_str() {
+            return format!("{ways}. The newest one is at {BUILD_SERVICE_KEY}");
+        }
+        ways.to_owned()
     }
 }
 
 /// When a key expires (Unix time); a date in the far future if it never does.
 pub fn until(key: &PublicKey) -> i64 {
-    key.expires.unwrap_or(NEVER)
+    key.expires().unwrap_or(NEVER)
 }
 
 /// The last second of the year 9999.

@@ -1,7 +1,12 @@
 //! If a package signing key expires soon, the nodes get the renewed key as soon as upstream publishes it. Until then,
 //! kbootstrap reports the expiry date and changes nothing.
 
-use crate::lab::Lab;
+use std::time::Duration;
+
+use crate::lab::{
+    Lab, Shape,
+    running::{Running, is},
+};
 
 const KEYRING: &str = "/etc/apt/keyrings/kubernetes-apt-keyring.gpg";
 
@@ -33,4 +38,38 @@ fn signing_key_is_renewed_before_it_expires() {
     assert_eq!(done.code, Some(0), "{done}");
     assert!(!done.stdout.contains("the signing key"), "{done}");
     lab.ssh("w1", "sudo apt-get update --error-on=any").success();
+}
+
+/// Runs `up` until the first control plane has read the repository.
+fn add_repository(lab: &Lab) {
+    let mut run = Running::up(lab, &[]);
+    let finished = run.until(Duration::from_secs(1800), |event| is(event, "op-started", "cp1", "packages.install"));
+    assert!(finished, "{:?}", run.seen.last());
+}
+
+#[test]
+fn renewed_key_is_found_above_the_newest_known_version() {
+    let lab = Lab::up("signing-key-search", Shape::of(1, 0));
+    for minor in 30..=37 {
+        lab.publish_key(&format!("v1.{minor}"), "seconds=1");
+    }
+    std::thread::sleep(Duration::from_secs(2));
+    let refused = lab.kbootstrap(&["up", &lab.inventory().display().to_string(), "--yes"]);
+    assert!(!refused.ok() && refused.to_string().contains("expired on"), "{refused}");
+    lab.publish_key("v1.39", "300d");
+    add_repository(&lab);
+}
+
+#[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
+fn debian_13_needs_the_old_format_allowed_and_the_old_self_signature() {
+    let lab = Lab::up("signing-key-debian-13", Shape { vms: vec!["cp1"], ..Shape::of(1, 0) });
+    let refused = lab.kbootstrap(&["up", &lab.inventory().display().to_string(), "--yes"]);
+    assert!(!refused.ok() && refused.to_string().contains("old signature format"), "{refused}");
+    assert!(!lab.ssh("cp1", "grep kbootstrap /etc/hosts").ok(), "the machine was changed");
+
+    // The repository was signed before the renewal, and has the copy of that time.
+    lab.allow_old_signatures("cp1");
+    lab.publish_key("v1.37", "300d");
+    add_repository(&lab);
 }

@@ -1,4 +1,4 @@
-//! Renewed copies of the key that signs the lab's packages.
+//! Renewed copies of the key that signs the lab's packages, and the format of its signatures.
 
 use std::fs;
 
@@ -20,6 +20,14 @@ gpg --homedir "$home" --armor --export > "$3""#;
         let keys = asset("keys", "fingerprint").parent().expect("a folder").display().to_string();
         let file = folder.join("Release.key").display().to_string();
         self.run("bash", &["-c", script, "publish_key", &keys, lifetime, &file]).success();
+    }
+
+    /// Lets apt on a VM accept the repositories of 1.30 and 1.31, as `docs/packages.md` describes.
+    pub fn allow_old_signatures(&self, node: &str) {
+        let command = r#"sudo mkdir -p /etc/crypto-policies/back-ends &&
+sed 's/^signature.v3 .*/signature.v3 = "always"/' /usr/share/apt/default-sequoia.config |
+sudo tee /etc/crypto-policies/back-ends/apt-sequoia.config && sync"#;
+        self.ssh(node, command).success();
     }
 
     /// Publishes the lab's own keys again.

@@ -25,14 +25,14 @@ kb_write() (
   [ -d "$kb_folder/" ] || mkdir -p "$kb_folder" || exit 1
   umask 077
   "$@" > "$kb_draft" && chmod "$kb_mode" "$kb_draft" && chown "$kb_owner" "$kb_draft" &&
-    sync "$kb_draft" && mv -fT "$kb_draft" "$kb_path"
+    sync -d "$kb_draft" && mv -fT "$kb_draft" "$kb_path"
 )
 
 # kb_flush [TEST…]: writes kubeadm's files to the disk, or only those that pass these tests of `find`. Flushing the whole file
 # system would stall etcd. Files that disappear in the meantime are no error.
 kb_flush() {
   find /etc/kubernetes /var/lib/kubelet/*.yaml /var/lib/kubelet/*.env /var/lib/kubelet/pki \
-    -name 'kubeadm-backup-etcd-*' -prune -o \( -type f -o -type d \) "$@" -exec sync {} + 2> /dev/null || :
+    -name 'kubeadm-backup-etcd-*' -prune -o \( -type f -o -type d \) "$@" -exec sync -d {} + 2> /dev/null || :
 }
 
 # kb_flushing COMMAND…: runs kubeadm, and flushes its files while it runs. It never does that itself, so a power failure would leave

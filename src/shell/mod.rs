@@ -13,3 +13,6 @@ pub use bytes::print_bytes;
 pub use file::{assign, file, function, with_library};
 pub use quote::{NulByte, quote, try_quote, words};
 pub use script::{all_of, subshell, wrap, wrap_listening};
+
+#[cfg(test)]
+mod tests;

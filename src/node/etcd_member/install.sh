@@ -18,7 +18,7 @@ if [ ! -x "$kb_programs/etcd" ]; then
   install -m 755 "$kb_root/usr/local/bin/etcd" "$kb_root/usr/local/bin/etcdctl" "$kb_programs.part/"
   # Older images don't have it.
   [ ! -e "$kb_root/usr/local/bin/etcdutl" ] || install -m 755 "$kb_root/usr/local/bin/etcdutl" "$kb_programs.part/"
-  find "$kb_programs.part" -exec sync {} +
+  find "$kb_programs.part" -exec sync -d {} +
   mv -T "$kb_programs.part" "$kb_programs"
 fi
 

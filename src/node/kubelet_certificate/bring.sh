@@ -3,7 +3,7 @@
 # is no certificate, which the next run notices.
 kb_write "$kb_pair.crt.new" 644 root:root cat "$KB_IN/kubelet.crt"
 kb_write "$kb_pair.key.new" 600 root:root cat "$KB_IN/kubelet.key"
-sync "$kb_pair.crt.new" "$kb_pair.key.new"
+sync -d "$kb_pair.crt.new" "$kb_pair.key.new"
 rm -f "$kb_pair.crt"
 mv -fT "$kb_pair.key.new" "$kb_pair.key"
 mv -fT "$kb_pair.crt.new" "$kb_pair.crt"

@@ -42,5 +42,5 @@ if ! rmdir "$kb_pki" 2> /dev/null && [ -e "$kb_pki" ]; then
   rm -rf "$kb_pki_draft"
   exit 1
 fi
-find "$kb_pki_draft" -exec sync {} +
+find "$kb_pki_draft" -exec sync -d {} +
 mv -T "$kb_pki_draft" "$kb_pki"

@@ -8,7 +8,7 @@ mkdir -p /var/lib/kubelet/pki
   for kb_part in certificate key; do
     sed -n "s/^ *client-$kb_part-data: //p" "$KB_IN/kubelet.conf" | base64 -d
   done > "$kb_pem"
-  sync "$kb_pem"
+  sync -d "$kb_pem"
   ln -sfn "$kb_pem" /var/lib/kubelet/pki/kubelet-client-current.pem
 )
 kb_write /etc/kubernetes/kubelet.conf 600 root:root \

@@ -30,5 +30,5 @@ fi
 cp -p "$kb_incoming/var/lib/kbootstrap/cluster.toml" /var/lib/kbootstrap/cluster.toml
 
 rm -rf "$kb_incoming/files.tar" "${kb_incoming:?}/etc" "${kb_incoming:?}/var" "$kb_restore"
-find "$kb_incoming" -exec sync {} +
+find "$kb_incoming" -exec sync -d {} +
 mv -T "$kb_incoming" "$kb_restore"

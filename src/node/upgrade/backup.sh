@@ -15,7 +15,7 @@ if [ -d "/$kb_apart_pki" ]; then set -- "$@" "$kb_apart_pki"; fi
 tar -C / -czf "$kb_new/kubernetes.tar.gz" --exclude=etc/kubernetes/tmp "$@"
 kb_check_backup
 # Only these files. The node has just pulled images, and flushing those would stall its etcd member.
-sync "$kb_new"/* "$kb_new"
+sync -d "$kb_new"/* "$kb_new"
 rm -rf "$kb_backup"
 mv -T "$kb_new" "$kb_backup"
-sync "$kb_backups"
+sync -d "$kb_backups"

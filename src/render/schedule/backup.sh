@@ -88,9 +88,9 @@ for kb_recipient in $kb_recipients; do set -- "$@" -r "$kb_recipient"; done
   echo 'the archive is incomplete' >&2
   exit 1
 }
-sync "$kb_new/archive"
+sync -d "$kb_new/archive"
 mv -T "$kb_new/archive" "$kb_folder/$kb_name"
-sync "$kb_folder"
+sync -d "$kb_folder"
 
 kb_number() { sed -n "s/.*\"$1\":\([0-9]*\).*/\1/p" "$kb_new/etcd.json"; }
 printf '%s %s %s %s\n' "$kb_now" "$kb_name" "$(kb_number revision)" "$(kb_number totalKey)" > "$kb_new/good"

@@ -38,7 +38,7 @@ kb_update() {
     return 100
   done
   kb_limit=1100
-  find /var/lib/apt/lists -maxdepth 1 -type f -exec sync {} + || :
+  find /var/lib/apt/lists -maxdepth 1 -type f -exec sync -d {} + || :
 }
 
 # kb_room: fails if there isn't enough disk space for packages.

@@ -28,5 +28,5 @@ if grep -qxF -e "$kb_begin" "$kb_path"; then kb_has=1; else kb_has=0; fi
     { print }
   ' "$kb_path"
 } > "$kb_draft"
-sync "$kb_draft"
+sync -d "$kb_draft"
 mv -fT "$kb_draft" "$kb_path"

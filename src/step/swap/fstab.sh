@@ -8,6 +8,6 @@ awk '
   $1 !~ /^#/ && $3 == "swap" { print "# off, because kubelets refuse swap: " $0; next }
   { print }
 ' "$kb_fstab" > "$kb_draft"
-sync "$kb_draft"
+sync -d "$kb_draft"
 mv -fT "$kb_draft" "$kb_fstab"
 systemctl daemon-reload

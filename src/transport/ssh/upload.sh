@@ -11,4 +11,4 @@ trap kb_clean EXIT
 trap "exit 1" HUP INT TERM PIPE
 head -c "$kb_size" > "$kb_draft" || exit 1
 [ "$(sha256sum < "$kb_draft")" = "$kb_sum  -" ] || { echo "the content is damaged or incomplete" >&2; exit 1; }
-chmod "$kb_mode" "$kb_draft" && sync "$kb_draft" && mv -fT -- "$kb_draft" "$kb_path"
+chmod "$kb_mode" "$kb_draft" && sync -d "$kb_draft" && mv -fT -- "$kb_draft" "$kb_path"

@@ -11,6 +11,6 @@ for kb_name in $kb_configs; do
   )
   chmod --reference="$kb_file" "$kb_draft"
   chown --reference="$kb_file" "$kb_draft"
-  sync "$kb_draft"
+  sync -d "$kb_draft"
   if cmp -s "$kb_draft" "$kb_file"; then rm -f "$kb_draft"; else mv -fT "$kb_draft" "$kb_file"; fi
 done

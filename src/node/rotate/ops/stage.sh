@@ -17,6 +17,6 @@ for kb_ca in $kb_cas; do
   fi
 done
 cp "$kb_draft/old/ca.crt" "$kb_draft/signing.crt"
-find "$kb_draft" -exec sync {} +
+find "$kb_draft" -exec sync -d {} +
 rm -rf "$kb_rotation"
 mv -T "$kb_draft" "$kb_rotation"

@@ -12,7 +12,7 @@ pub use crate::step::write::ASIDE;
 use crate::{
     model::{cluster::ClusterSpec, etcd::EtcdLayout, hex::Hex, observe::Seen, op::Op},
     render, shell,
-    step::op,
+    step::{apt, op},
 };
 
 /// The id of the read ([`Read::Command`](crate::model::observe::Read)) that finds leftovers: the id of a step with
@@ -70,7 +70,8 @@ pub fn clean(spec: &ClusterSpec, identity: Option<Hex<16>>, purge: bool) -> Op {
         None => refuse_over_state(Some(spec.etcd), &["/etc/kubernetes/kubelet.conf", "/etc/kubernetes/admin.conf"]),
     };
     let script = format!("{check}\n{}", clean::script(spec, purge));
-    op::node("node.clean", "remove the cluster's network, firewall rules, host names and files", script, RESET_S)
+    let what = "remove the cluster's network, firewall rules, host names and files";
+    op::node("node.clean", what, script, RESET_S + apt::LOCK_S)
 }
 
 /// Destructive ops check again, on the machine, that it belongs to this cluster.

@@ -60,3 +60,24 @@ fn no_script_flushes_all_file_systems() {
     let found = breaking(flushes_everything);
     assert!(found.is_empty(), "use `sync -d FILE`:\n{}", found.join("\n"));
 }
+
+/// Whatever changes packages needs a lock, which unattended upgrades can have for a long time.
+fn fails_on_a_lock(line: &str) -> bool {
+    const READS: [&str; 4] = ["showhold", "--print-architecture", "--compare-versions", "--version"];
+    let mut all = ["apt-get", "apt-mark", "dpkg"].into_iter().flat_map(|program| calls(line, program));
+    all.any(|arguments| !READS.iter().any(|read| arguments.starts_with(read)))
+}
+
+#[test]
+fn no_script_fails_on_a_lock_of_apt() {
+    for line in ["dpkg --configure -a", "trap 'apt-mark hold a' EXIT", "if a; then B=c apt-get purge d; fi"] {
+        assert!(fails_on_a_lock(line), "{line}");
+    }
+    for line in ["kb_unlocked dpkg --configure -a", "a=$(apt-mark showhold)", "dpkg-query -W"] {
+        assert!(!fails_on_a_lock(line), "{line}");
+    }
+    let found = breaking(fails_on_a_lock);
+    // The one call that kb_apt and kb_update repeat.
+    let is_ours = matches!(&found[..], [call] if call.starts_with("src/step/apt/functions.sh:"));
+    assert!(is_ours, "use the functions of step/apt/functions.sh:\n{}", found.join("\n"));
+}

@@ -1,7 +1,16 @@
 //! Shell functions for everything that uses apt.
 
-/// The functions: `kb_apt`, `kb_lists_fresh`, `kb_lists`, `kb_update`, `kb_room` and `kb_twice`.
+/// The functions: `kb_apt`, `kb_mark`, `kb_lists_fresh`, `kb_lists`, `kb_update`, `kb_room` and `kb_twice`.
 pub const FUNCTIONS: &str = include_str!("apt/functions.sh");
+
+/// How long the functions wait for locks in one script. The time limit of its op must include this.
+pub const LOCK_S: u32 = 3600;
+
+/// Time limit for an installation, including slow mirrors.
+pub const INSTALL_S: u32 = 1200 + LOCK_S;
+
+#[cfg(test)]
+pub mod testing;
 
 #[cfg(test)]
 mod tests {
@@ -46,5 +55,36 @@ echo . >> "$log"
         let script = in_no_time(folder.path(), &with_library(&format!("{FUNCTIONS}\nkb_update")));
         sh_with(&script, &[("PATH", &path)]).unwrap();
         assert_eq!(fs::read_to_string(folder.path().join("log")).unwrap(), ".\n.\n.\n");
+    }
+
+    #[test]
+    fn every_function_waits_for_locks() {
+        let machine = testing::Machine::offering(&[("runc", "1.1", "")]);
+        for (call, installed) in [
+            ("kb_update", None),
+            ("kb_apt install --download-only runc", None),
+            ("kb_apt install runc", Some("runc 1.1")),
+            ("kb_mark hold runc", Some("runc 1.1 hold")),
+            ("kb_unlocked dpkg --configure -a", Some("runc 1.1 hold")),
+        ] {
+            machine.run_locked(&format!("{FUNCTIONS}\n{call}")).unwrap();
+            assert_eq!(machine.installed().first().map(String::as_str), installed, "{call}");
+        }
+    }
+
+    #[test]
+    fn waiting_ends_with_the_error_of_apt() {
+        let folder = tempfile::tempdir().unwrap();
+        let clock = folder.path().join("uptime");
+        let error = |said: &str| {
+            let script = in_no_time(folder.path(), &with_library(&format!("{FUNCTIONS}\nkb_apt install runc")));
+            let sleep = format!("echo {LOCK_S}.00 > {}", clock.display());
+            let apt = format!("echo '{said}' >&2\nexit 100");
+            sh_with(&script, &[("PATH", &programs(folder.path(), &[("apt-get", &apt), ("sleep", &sleep)]))])
+                .unwrap_err()
+        };
+        assert_eq!(error("E: no such package"), "E: no such package\n");
+        let waited = "waiting for another process to release the lock of apt or dpkg\nE: Could not get lock\n";
+        assert_eq!(error("E: Could not get lock"), waited);
     }
 }

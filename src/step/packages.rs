@@ -11,9 +11,6 @@ use crate::{
     shell::{self, words},
 };
 
-/// Time limit for an installation, including slow mirrors and waiting for locks.
-const INSTALL_S: u32 = 1200;
-
 /// The kind of the op that installs.
 const INSTALL: &str = "apt.install";
 
@@ -85,10 +82,10 @@ pub fn judge_upgrade(wishes: &[PackageWish], context: &Context<'_>) -> Verdict {
     let mut ops = Vec::new();
     if !install.is_empty() {
         let what = format!("install {}", install.join(" "));
-        ops.push(op::node(INSTALL, what, install_script(&install, &hold), INSTALL_S));
+        ops.push(op::node(INSTALL, what, install_script(&install, &hold), apt::INSTALL_S));
     } else {
-        let script = format!("apt-mark hold {} > /dev/null", words(&hold));
-        ops.push(op::node("apt.hold", format!("hold {}", hold.join(" ")), script, op::QUICK_S));
+        let script = format!("{}kb_mark hold {}", apt::FUNCTIONS, words(&hold));
+        ops.push(op::node("apt.hold", format!("hold {}", hold.join(" ")), script, op::QUICK_S + apt::LOCK_S));
     }
     Verdict::Change(Change { diff, ops, disrupts })
 }
@@ -173,7 +170,10 @@ mod tests {
     use super::*;
     use crate::{
         model::observe::CommandSeen,
-        step::testing::{World, change, kinds, reason, script},
+        step::{
+            apt::testing::Machine,
+            testing::{World, change, kinds, reason, script},
+        },
     };
 
     fn wish(name: &str, version: Option<&str>, hold: bool) -> PackageWish {
@@ -248,5 +248,15 @@ mod tests {
         let hosts_clock = CommandSeen { code: 0, stdout: b"0\n".to_vec() };
         world.seen.commands.insert(":own-clock".into(), hosts_clock);
         assert!(matches!(verdict(&world, &wishes), Verdict::Satisfied), "in a container the clock is the host's");
+    }
+
+    #[test]
+    fn installing_and_holding_wait_for_locks() {
+        let machine = Machine::offering(&[("runc", "1.1", "")]);
+        let mut world = World::bare();
+        machine.run_locked(script(&change(verdict(&world, &[wish("runc", None, false)])), 0)).unwrap();
+        world.seen.packages.insert("runc".into(), seen("1.1", false));
+        machine.run_locked(script(&change(verdict(&world, &[wish("runc", None, true)])), 0)).unwrap();
+        assert_eq!(machine.installed(), ["runc 1.1 hold"]);
     }
 }

@@ -11,7 +11,7 @@ use crate::{
         security,
     },
     shell,
-    step::write,
+    step::{apt, write},
 };
 
 /// Files and folders that belong only to kbootstrap or its pod network.
@@ -109,6 +109,7 @@ pub fn script(spec: &ClusterSpec, purge: bool) -> String {
         _ => Vec::new(),
     };
     let mut parts = vec![
+        apt::FUNCTIONS.to_owned(),
         shell::function("kb_remove_rules", &rules::removing()),
         shell::file(
             include_str!("clean/remove.sh"),

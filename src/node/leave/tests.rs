@@ -1,7 +1,10 @@
 use crate::{
     model::op::Work,
     node::leave::*,
-    step::testing::{World, programs, sh_with},
+    step::{
+        apt::testing::Machine,
+        testing::{World, programs, sh_with},
+    },
 };
 
 const SAVED: &str = r#"*filter
@@ -183,4 +186,19 @@ fn only_our_lines_are_removed() {
     let script = clean::script(&World::bare().spec, false).replace("/etc/hosts", hosts.to_str().unwrap());
     sh_with(&script, &[("PATH", &path)]).unwrap();
     assert_eq!(std::fs::read_to_string(&hosts).unwrap(), "127.0.0.1 localhost\n5.6.7.8 b\n");
+}
+
+#[test]
+fn holds_and_packages_are_removed_when_dpkg_is_free() {
+    let machine = Machine::offering(&[("kubelet", "1.30.14-1.1", "")]);
+    machine.run("apt-get update && apt-get -y install kubelet && apt-mark hold kubelet").unwrap();
+    silent(&machine.at("bin"));
+    for real in ["bin/dpkg-query", "bin/apt-mark"] {
+        std::fs::remove_file(machine.at(real)).unwrap();
+    }
+    let spec = World::bare().spec;
+    machine.run_locked(&clean::script(&spec, false)).unwrap();
+    assert_eq!(machine.installed(), ["kubelet 1.30.14-1.1"]);
+    machine.run_locked(&clean::script(&spec, true)).unwrap();
+    assert!(machine.installed().is_empty());
 }

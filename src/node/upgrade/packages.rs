@@ -8,7 +8,6 @@ use crate::{
     step::{apt, op},
 };
 
-const INSTALL_S: u32 = 1200;
 const PROBE_S: u32 = 300;
 
 /// Installs only the kubeadm package: it must have the version that it upgrades the node to.
@@ -16,7 +15,7 @@ pub fn kubeadm_package(context: &Context<'_>) -> Op {
     let version = context.spec.release.package_version();
     let install = shell::file(include_str!("packages/kubeadm.sh"), &[("kb_version", &version)]);
     let script = format!("{}\n{install}", apt::FUNCTIONS);
-    op::node("apt.install", format!("install kubeadm {version}"), script, INSTALL_S)
+    op::node("apt.install", format!("install kubeadm {version}"), script, apt::INSTALL_S)
 }
 
 /// Downloads packages without installing them, so that slow connections and missing packages show before anything is
@@ -27,7 +26,7 @@ pub fn fetch(wanted: &[Package]) -> Op {
     let options = "--no-install-recommends --no-remove --allow-downgrades --allow-change-held-packages";
     let fetch = format!("kb_twice kb_apt install --download-only {options} {}", words(&packages));
     let script = format!("{}\n{fetch}", apt::FUNCTIONS);
-    op::node("apt.fetch", format!("fetch {}", packages.join(" ")), script, INSTALL_S)
+    op::node("apt.fetch", format!("fetch {}", packages.join(" ")), script, apt::INSTALL_S)
 }
 
 /// Checks whether the new version's repository has its packages. The machine's own package lists don't change.

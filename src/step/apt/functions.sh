@@ -2,13 +2,46 @@
 # shellcheck disable=SC2119,SC2120 # other files call kb_update with options
 export LC_ALL=C DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 APT_LISTCHANGES_FRONTEND=none
 
-# kb_apt ARGUMENT…: apt-get with a time limit of $kb_limit seconds.
-kb_apt() {
-  timeout -k 10 "${kb_limit:-1100}" apt-get -q -y \
-    -o DPkg::Lock::Timeout=300 -o Dpkg::Use-Pty=0 \
+# All waits for locks in one script end after an hour: `apt::LOCK_S`.
+kb_lock_deadline=$(($(kb_uptime) + 3600))
+
+# kb_unlocked COMMAND…: runs apt or dpkg, and repeats it while another process has a lock, such as unattended upgrades.
+# apt's own DPkg::Lock::Timeout doesn't cover apt-mark, dpkg, or the locks of the package lists and the downloads.
+kb_unlocked() {
+  local kb_errors kb_status kb_waits
+  kb_waits=
+  while :; do
+    kb_status=0
+    { kb_errors=$("$@" 2>&1 >&3 3>&-) || kb_status=$?; } 3>&1
+    case $kb_status:$kb_errors in
+      0:*) break ;;
+      *'Could not get lock'* | *'locked by another process'*) ;;
+      *) break ;;
+    esac
+    [ "$(kb_uptime)" -lt "$kb_lock_deadline" ] || break
+    [ -n "$kb_waits" ] || echo 'waiting for another process to release the lock of apt or dpkg' >&2
+    kb_waits=1
+    sleep 2
+  done
+  [ -z "$kb_errors" ] || printf '%s\n' "$kb_errors" >&2
+  return "$kb_status"
+}
+
+# kb_apt_once SECONDS ARGUMENT…: apt-get with a time limit. Fails on a lock.
+kb_apt_once() {
+  local kb_limit
+  kb_limit=$1
+  shift
+  timeout -k 10 "$kb_limit" apt-get -q -y -o Dpkg::Use-Pty=0 \
     -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold \
     -o Acquire::Retries=3 "$@"
 }
+
+# kb_apt ARGUMENT…: apt-get.
+kb_apt() { kb_unlocked kb_apt_once 1100 "$@"; }
+
+# kb_mark hold|unhold PACKAGE…: apt-mark.
+kb_mark() { kb_unlocked apt-mark "$@" > /dev/null; }
 
 # kb_lists_fresh: whether the package lists were updated in the last 24 hours.
 kb_lists_fresh() {
@@ -16,28 +49,20 @@ kb_lists_fresh() {
     grep -q .
 }
 
-# kb_update [OPTION…]: updates the package lists. The limit is four minutes, because apt hangs forever when the disk is
-# full. DPkg::Lock::Timeout waits for dpkg's lock but not for the one of the package lists (held by apt-daily, or by
-# cloud-init on first boot), so an update that finds it locked is tried again for five minutes.
+# kb_update_once [OPTION…]: prints only if it fails. The limit is four minutes, because apt hangs forever when the disk is
+# full.
+kb_update_once() {
+  kb_said=$(kb_apt_once 240 update "$@" 2>&1) || {
+    printf '%s\n' "$kb_said" >&2
+    return 100
+  }
+}
+
+# kb_update [OPTION…]: updates the package lists.
 kb_update() {
   # After a power failure, new lists can be empty, and apt would keep them until they change on the server.
   find /var/lib/apt/lists -maxdepth 1 -type f -empty ! -name lock -delete
-  kb_limit=240
-  kb_deadline=$(($(kb_uptime) + 300))
-  while ! kb_said=$(kb_apt update "$@" 2>&1); do
-    case $kb_said in
-      *'Could not get lock'*)
-        if [ "$(kb_uptime)" -lt "$kb_deadline" ]; then
-          sleep 3
-          continue
-        fi
-        ;;
-    esac
-    printf '%s\n' "$kb_said" >&2
-    kb_limit=1100
-    return 100
-  done
-  kb_limit=1100
+  kb_unlocked kb_update_once "$@" || return
   find /var/lib/apt/lists -maxdepth 1 -type f -exec sync -d {} + || :
 }
 
@@ -67,12 +92,11 @@ kb_twice() {
   kb_room
   "$@" || {
     kb_room
-    # After a power failure during dpkg, downloaded packages can be damaged, and apt would use them again. If unattended
-    # upgrades are running instead, this fails, and the next steps wait for them.
+    # After a power failure during dpkg, downloaded packages can be damaged, and apt would use them again.
     [ -z "$(ls /var/lib/dpkg/updates)" ] || kb_apt clean || :
     kb_lists
     # dpkg fails if a package needs others that weren't unpacked yet. apt installs them.
-    dpkg --configure -a ||
+    kb_unlocked dpkg --configure -a ||
       kb_apt install --fix-broken --no-install-recommends --no-remove --allow-change-held-packages
     "$@"
   }

@@ -4,13 +4,13 @@ use super::{Context, skip_hint};
 use crate::model::{observe::Read, plan::Verdict, step::Package};
 use crate::render::packages;
 use crate::shell;
-use crate::step::{op, packages::matches};
+use crate::step::{apt, op, packages::matches};
 
 /// The command that prints which process has had a lock of apt for too long.
 const STUCK: &str = ":apt-stuck";
 
 /// Installations wait for a lock, because new machines are often busy with unattended upgrades. Those end sooner than this.
-const STUCK_MINUTES: u32 = 60;
+const STUCK_MINUTES: u32 = apt::LOCK_S / 60;
 
 pub fn reads() -> Vec<Read> {
     let script = shell::file(include_str!("apt/stuck.sh"), &[("kb_minutes", &STUCK_MINUTES)]);

@@ -5,11 +5,11 @@
 set -f
 if [ -n "$kb_hold" ]; then
   # Even if the installation fails, so that unattended upgrades never change them.
-  trap 'apt-mark hold $kb_hold > /dev/null 2>&1 || :' EXIT
+  trap 'kb_mark hold $kb_hold 2> /dev/null || :' EXIT
 fi
 kb_room
 kb_lists_fresh || kb_lists
 # Never removes packages: on a machine with Docker's own containerd, apt reports the conflict instead.
 kb_twice kb_apt install --no-install-recommends --no-remove --allow-downgrades --allow-change-held-packages $kb_packages
-if [ -n "$kb_hold" ]; then apt-mark hold $kb_hold > /dev/null; fi
+if [ -n "$kb_hold" ]; then kb_mark hold $kb_hold; fi
 trap - EXIT

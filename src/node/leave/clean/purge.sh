@@ -2,7 +2,7 @@
 # shellcheck disable=SC2086 # names of packages
 kb_there=$(dpkg-query -W -f '${binary:Package} ' $kb_purged 2> /dev/null) || :
 # shellcheck disable=SC2086 # names of packages
-if [ -n "$kb_there" ]; then DEBIAN_FRONTEND=noninteractive apt-get -y -q purge $kb_there; fi
+if [ -n "$kb_there" ]; then kb_apt purge $kb_there; fi
 systemctl -q unmask haproxy.service 2> /dev/null || :
 # shellcheck disable=SC2086 # paths without spaces
 rm -rf $kb_of_packages /var/lib/kubelet/* /opt/cni/bin

@@ -1,6 +1,6 @@
 # Removes everything that a cluster left on the machine, apart from its state, its packages and its identity.
 #
-# The generated function kb_remove_rules removes its firewall rules.
+# The generated function kb_remove_rules removes its firewall rules. Expects `apt::FUNCTIONS`.
 kb_work=$(mktemp -d)
 trap 'rm -rf "$kb_work"' EXIT
 # One at a time, because systemd 255 stops none of several units if one has no file. kube-firewall closes its ports when it
@@ -48,6 +48,6 @@ systemctl -q disable kubelet.service 2> /dev/null || :
 # shellcheck disable=SC2086 # names of packages
 kb_held=$(apt-mark showhold $kb_packages 2> /dev/null) || kb_held=
 # shellcheck disable=SC2086 # names of packages
-if [ -n "$kb_held" ]; then apt-mark unhold $kb_held > /dev/null; fi
+if [ -n "$kb_held" ]; then kb_mark unhold $kb_held; fi
 rm -f "$kb_stamps/kubelet.service" "$kb_stamps/$kb_unit" "$kb_stamps/$kb_firewall" "$kb_stamps/encryption"
 rmdir /etc/kubernetes 2> /dev/null || :

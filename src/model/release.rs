@@ -158,17 +158,16 @@ impl Release {
         Self::newest(self.kubernetes.minor()).map_or(self.kubernetes, |newest| newest.kubernetes)
     }
 
-    /// Version of the packages kubelet, kubeadm and kubectl at pkgs.k8s.io: `1.30.14-1.1`.
+    /// Version of the packages kubelet, kubeadm and kubectl, as a pattern for apt: `1.30.14-*`.
     ///
-    /// The revision `1.1` is the first build of a package. Only 1.36.2 was built again.
+    /// Any revision fits, because packages can be built again: 1.36.2 exists only as `-2.1`.
     pub fn package_version(&self) -> String {
-        let revision = if self.kubernetes == KubeVersion::new(36, 2) { "2.1" } else { "1.1" };
-        format!("{}-{revision}", self.kubernetes)
+        format!("{}-*", self.kubernetes)
     }
 
-    /// Version of the package cri-tools, which every repository of the minor version has: `1.30.0-1.1`.
+    /// Version of the package cri-tools, as a pattern for apt: `1.30.*`. Its patches are independent of Kubernetes'.
     pub fn cri_tools_version(&self) -> String {
-        format!("1.{}.0-1.1", self.kubernetes.minor())
+        format!("1.{}.*", self.kubernetes.minor())
     }
 
     /// The images that kubeadm needs to start Kubernetes on a node with this role, pause first.
@@ -264,7 +263,7 @@ mod tests {
     fn component_versions_of_1_30_14() {
         let release = release("1.30.14");
         assert_eq!((release.etcd, release.coredns, release.pause), ("3.5.24-0", "v1.11.3", "3.9"));
-        assert_eq!(release.package_version(), "1.30.14-1.1");
+        assert_eq!(release.package_version(), "1.30.14-*");
     }
 
     #[test]

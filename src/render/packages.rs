@@ -109,13 +109,8 @@ mod tests {
 
     #[test]
     fn kubernetes_is_pinned() {
-        let wanted = [
-            "kubelet=1.30.14-1.1",
-            "kubeadm=1.30.14-1.1",
-            "kubectl=1.30.14-1.1",
-            "cri-tools=1.30.0-1.1",
-            "kubernetes-cni",
-        ];
+        let wanted =
+            ["kubelet=1.30.14-*", "kubeadm=1.30.14-*", "kubectl=1.30.14-*", "cri-tools=1.30.*", "kubernetes-cni"];
         assert_eq!(shown(&kubernetes(&sample::cluster())), wanted);
         assert_eq!(repository_source(&sample::cluster()), "https://pkgs.k8s.io/core:/stable:/v1.30/deb/ /");
     }

@@ -259,4 +259,23 @@ mod tests {
         machine.run_locked(script(&change(verdict(&world, &[wish("runc", None, true)])), 0)).unwrap();
         assert_eq!(machine.installed(), ["runc 1.1 hold"]);
     }
+
+    #[test]
+    fn any_revision_of_kubernetes_is_installed_and_stays() {
+        let mut world = World::live("w1");
+        let held = |package| PackageWish { package, hold: true, unless: None };
+        let wishes: Vec<_> = crate::render::packages::kubernetes(&world.spec).into_iter().map(held).collect();
+        let offered = [
+            ("cri-tools", "1.30.1-1.1", ""),
+            ("kubeadm", "1.30.14-2.1", ""),
+            ("kubectl", "1.30.14-1.1", ""),
+            ("kubelet", "1.30.14-3.1", ""),
+            ("kubernetes-cni", "1.4.0-1.1", ""),
+        ];
+        let machine = Machine::offering(&[&offered[..], &[("kubelet", "1.30.15-1.1", "")]].concat());
+        machine.run(script(&change(verdict(&world, &wishes)), 0)).unwrap();
+        assert_eq!(machine.installed(), offered.map(|(name, version, _)| format!("{name} {version} hold")));
+        world.seen.packages.extend(offered.map(|(name, version, _)| (name.to_owned(), seen(version, true))));
+        assert!(matches!(verdict(&world, &wishes), Verdict::Satisfied));
+    }
 }

@@ -41,3 +41,44 @@ pub fn offered(spec: &ClusterSpec) -> Op {
     let script = render::proxy::exports(spec) + &script;
     op::node("probe.packages", format!("check for {wanted} in {url}"), script, PROBE_S)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        model::op::Work,
+        step::{apt::testing::Machine, testing::World},
+    };
+
+    fn text(op: Op) -> String {
+        let Work::Node { script, .. } = op.work else { panic!("an op of a node") };
+        script
+    }
+
+    #[test]
+    fn any_revision_is_found_fetched_and_installed() {
+        let machine = Machine::offering(&[
+            ("kubeadm", "1.30.1-1.1", ""),
+            ("kubeadm", "1.30.1-2.1", ""),
+            ("kubeadm", "1.30.14-1.1", ""),
+            ("kubelet", "1.30.1-2.1", ""),
+            ("kubectl", "1.30.1-2.1", ""),
+            ("cri-tools", "1.30.1-1.1", ""),
+        ]);
+        let mut world = World::bare();
+        let check = |spec: &ClusterSpec| {
+            let url = spec.repository.deb_url(spec.kubernetes());
+            machine.run(&text(offered(spec)).replace(&url, &format!("file://{}/", machine.at("repository").display())))
+        };
+        let said = check(&world.spec).unwrap_err();
+        let missing: Vec<&str> = said.lines().filter_map(|line| Some(line.split_once(" has no ")?.1)).collect();
+        assert_eq!(missing, ["kubelet=1.30.14-*", "kubectl=1.30.14-*"]);
+
+        world.spec.release.kubernetes = "1.30.1".parse().unwrap();
+        check(&world.spec).unwrap();
+        machine.run(&text(fetch(&render::packages::kubernetes(&world.spec)))).unwrap();
+        assert!(machine.at("var/cache/apt/archives/kubelet_1.30.1-2.1_all.deb").exists());
+        machine.run_locked(&text(world.judge("w1", kubeadm_package))).unwrap();
+        assert_eq!(machine.installed(), ["kubeadm 1.30.1-2.1 hold"]);
+    }
+}

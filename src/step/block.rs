@@ -50,8 +50,10 @@ fn marks(name: &str) -> (String, String) {
 }
 
 /// The text with the block replaced in place, or added at the start: in `/etc/hosts`, the first line that matches a name wins.
-/// A block without an end marker ends at the end of the text.
+/// A block without an end marker ends at the end of the text. A template's header stays the first line, or becomes it again.
 fn with_block(text: &str, name: &str, lines: &[String]) -> String {
+    let mut old: Vec<&str> = text.lines().collect();
+    let header = header_at(&old).map(|at| format!("{}\n", old.remove(at))).unwrap_or_default();
     let (begin, end) = marks(name);
     let mut block = String::new();
     for line in [&begin].into_iter().chain(lines).chain([&end]) {
@@ -59,7 +61,7 @@ fn with_block(text: &str, name: &str, lines: &[String]) -> String {
         block.push('\n');
     }
     let (mut out, mut inside, mut done) = (String::new(), false, false);
-    for line in text.lines() {
+    for line in old {
         if line == begin {
             inside = true;
             if !std::mem::replace(&mut done, true) {
@@ -72,7 +74,20 @@ fn with_block(text: &str, name: &str, lines: &[String]) -> String {
             out.push('\n');
         }
     }
-    if done { out } else { block + &out }
+    if done { header + &out } else { header + &block + &out }
+}
+
+/// The index of a line such as `## template:jinja`, if only kbootstrap's blocks are above it. cloud-init looks for it only in the
+/// first line (`detect_template` in cloudinit/templater.py).
+fn header_at(lines: &[&str]) -> Option<usize> {
+    let mut inside = false;
+    let at = lines.iter().position(|line| {
+        let is_ours = inside || line.starts_with("# BEGIN kbootstrap ");
+        inside = is_ours && !line.starts_with("# END kbootstrap ");
+        !is_ours
+    })?;
+    let rest = lines[at].strip_prefix("##")?.trim_start_matches([' ', '\t']);
+    rest.to_ascii_lowercase().starts_with("template:").then_some(at)
 }
 
 /// The same on the node. The file may have changed since it was read, so the script keeps everything that others wrote.
@@ -88,7 +103,7 @@ fn script(block: &Block) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::step::testing::sh;
+    use crate::step::testing::{self, World, change, sh};
 
     fn block(path: &str, lines: &[&str]) -> Block {
         let lines = lines.iter().map(ToString::to_string).collect();
@@ -109,6 +124,10 @@ mod tests {
             format!("a\n{begin}old\nolder\n{end}b\n"),
             format!("a\n{begin}{end}b\n{begin}twice\n{end}"),
             format!("a\n{begin}never ended\n"),
+            "##Template: basic".into(),
+            "a\n## template:jinja\n".into(),
+            format!("## template:jinja\na\n{begin}old\n{end}"),
+            format!("# BEGIN kbootstrap site\n# END kbootstrap site\n{begin}old\n{end}## template:jinja\na\n"),
         ] {
             for lines in [&["10.0.0.1 cp1", "127.0.0.1 api.\\lab $(x) 'q'"][..], &[]] {
                 std::fs::write(&path, &text).unwrap();
@@ -131,5 +150,22 @@ mod tests {
         let block = block(path.to_str().unwrap(), &["x"]);
         sh(&script(&block)).unwrap();
         assert_eq!(std::fs::read_to_string(path).unwrap(), with_block("", "hosts", &block.lines));
+    }
+
+    #[test]
+    fn header_of_a_template_is_its_first_line() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("hosts.debian.tmpl");
+        let block = block(path.to_str().unwrap(), &["10.0.0.1 cp1"]);
+        let (header, rest) = ("## template:jinja\n", "127.0.1.1 {{fqdn}}\n");
+        let ours = with_block("", "hosts", &block.lines);
+        // Older releases put the block above the header.
+        for text in [[header, rest].concat(), [&ours, header, rest].concat()] {
+            std::fs::write(&path, &text).unwrap();
+            let mut world = World::bare();
+            world.file(&block.path, &text);
+            sh(testing::script(&change(world.judge("w1", |context| judge(&block, context))), 0)).unwrap();
+            assert_eq!(std::fs::read_to_string(&path).unwrap(), [header, &ours, rest].concat());
+        }
     }
 }

@@ -106,6 +106,8 @@ fn ubuntu_joins_during_an_unattended_upgrade() {
     assert_ne!(pid("systemd-resolved"), resolved, "needrestart restarted nothing");
     // cloud-init writes /etc/hosts again, and the swap file must stay off.
     reboot(&lab, "w1");
+    let hosts = lab.ssh("w1", "cat /etc/hosts").success();
+    assert!(hosts.contains("127.0.1.1") && !hosts.contains("{{"), "cloud-init didn't render its template: {hosts}");
 }
 
 #[test]

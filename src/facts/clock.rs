@@ -8,9 +8,15 @@ use crate::model::{facts::Clock, observe::UnitSeen};
 /// The section's name.
 pub const NAME: &str = "clock";
 
-/// Units of time daemons in Debian and Ubuntu. The first active one is reported.
-pub const DAEMONS: &[&str] =
-    &["chrony.service", "systemd-timesyncd.service", "ntpsec.service", "ntp.service", "openntpd.service"];
+/// Units of time daemons in Debian and Ubuntu. Each has the name of its package. The first active one is reported.
+pub const DAEMONS: &[&str] = &[
+    "chrony.service",
+    "systemd-timesyncd.service",
+    "ntpsec.service",
+    "ntp.service",
+    "openntpd.service",
+    "ntpd-rs.service",
+];
 
 /// The first command of a script.
 pub fn begin() -> String {

@@ -112,7 +112,7 @@ fn is_wanted(wish: &PackageWish, context: &Context<'_>) -> bool {
         // Once installed, it stays managed: it may be the active time daemon.
         Some(Unless::TimeKept) => {
             let installed = context.seen.packages.get(&wish.package.name).is_some_and(|seen| seen.version.is_some());
-            installed || !time::is_kept(context)
+            installed || time::needs_a_package(context)
         }
         None => true,
     }
@@ -277,5 +277,24 @@ mod tests {
         assert_eq!(machine.installed(), offered.map(|(name, version, _)| format!("{name} {version} hold")));
         world.seen.packages.extend(offered.map(|(name, version, _)| (name.to_owned(), seen(version, true))));
         assert!(matches!(verdict(&world, &wishes), Verdict::Satisfied));
+    }
+
+    /// Time daemons conflict with each other, and kbootstrap removes no packages.
+    #[test]
+    fn stopped_time_daemon_is_not_replaced() {
+        let conflicts = "Provides: time-daemon\nConflicts: time-daemon\n";
+        let machine = Machine::offering(&[
+            ("chrony", "4", conflicts),
+            ("socat", "1", ""),
+            ("systemd-timesyncd", "255", conflicts),
+        ]);
+        machine.run("apt-get update && apt-get -y install systemd-timesyncd").unwrap();
+        let chrony = PackageWish { unless: Some(Unless::TimeKept), ..wish("chrony", None, false) };
+        let wishes = [wish("socat", None, false), chrony];
+        assert!(reads(&wishes).contains(&Read::Package("systemd-timesyncd".into())));
+        let mut world = World::bare();
+        world.seen.packages.insert("systemd-timesyncd".into(), seen("255", false));
+        machine.run(script(&change(verdict(&world, &wishes)), 0)).unwrap();
+        assert_eq!(machine.installed(), ["socat 1", "systemd-timesyncd 255"]);
     }
 }

@@ -1,12 +1,16 @@
 //! Time synchronisation, which certificates and leases depend on.
 
 use super::{Context, op, write};
-use crate::model::{
-    mode::Mode,
-    observe::{ContentRead, Read},
-    op::Op,
-    plan::Verdict,
-    step::Time,
+use crate::{
+    facts::clock::DAEMONS,
+    model::{
+        mode::Mode,
+        observe::{ContentRead, Read},
+        op::Op,
+        plan::Verdict,
+        step::Time,
+    },
+    shell,
 };
 
 /// Whether this machine may set its clock.
@@ -17,41 +21,66 @@ const OWN_CLOCK_SCRIPT: &str = include_str!("time/own-clock.sh");
 const CHRONY: &str = "/etc/chrony/sources.d/kbootstrap.sources";
 const TIMESYNCD: &str = "/etc/systemd/timesyncd.conf.d/kbootstrap.conf";
 
-/// Reads for finding out what sets the clock. The facts include the active time daemon.
+/// By default, chrony follows plain servers only while it also reaches an authenticated one, if it has any (chrony.conf(5)).
+/// Ubuntu 26.04 has some, and the networks that need `time.servers` block them.
+const CHRONY_MODE: (&str, &str) = ("/etc/chrony/conf.d/kbootstrap.conf", "authselectmode ignore\n");
+
+/// The packages of time daemons.
+fn packages() -> impl Iterator<Item = &'static str> {
+    DAEMONS.iter().filter_map(|unit| unit.strip_suffix(".service"))
+}
+
+/// Reads for finding out what sets the clock, or could. The facts include the active time daemon.
 pub fn keeper_reads() -> Vec<Read> {
-    vec![Read::Command { id: OWN_CLOCK.into(), script: OWN_CLOCK_SCRIPT.into() }]
+    let own_clock = Read::Command { id: OWN_CLOCK.into(), script: OWN_CLOCK_SCRIPT.into() };
+    packages().map(|name| Read::Package(name.into())).chain([own_clock]).collect()
 }
 
 /// Whether a time daemon is running, or the host sets the clock, as in a container.
-pub fn is_kept(context: &Context<'_>) -> bool {
+fn is_kept(context: &Context<'_>) -> bool {
     let answer = context.seen.commands.get(OWN_CLOCK);
     let not_ours = answer.is_some_and(|answer| answer.code == 0 && answer.stdout.trim_ascii() == b"0");
     not_ours || context.seen.facts.clock.daemon.is_some()
 }
 
+/// The installed time daemon, running or not. There is at most one, because their packages conflict.
+fn installed(context: &Context<'_>) -> Option<&'static str> {
+    packages().find(|name| context.seen.packages.get(*name).is_some_and(|seen| seen.version.is_some()))
+}
+
+/// Whether nothing sets the clock, and there is no daemon to start.
+pub fn needs_a_package(context: &Context<'_>) -> bool {
+    !is_kept(context) && installed(context).is_none()
+}
+
 pub fn reads(time: &Time) -> Vec<Read> {
     let mut reads = keeper_reads();
     if !time.servers.is_empty() {
-        for path in [CHRONY, TIMESYNCD] {
-            reads.push(Read::File { path: path.into(), content: ContentRead::Always });
-        }
+        reads.extend(
+            [CHRONY, CHRONY_MODE.0, TIMESYNCD]
+                .map(|path| Read::File { path: path.into(), content: ContentRead::Always }),
+        );
     }
     reads
 }
 
 pub fn judge(time: &Time, context: &Context<'_>) -> Verdict {
-    let daemon = context.seen.facts.clock.daemon.as_deref();
+    let active = context.seen.facts.clock.daemon.as_deref();
+    let daemon = active.or_else(|| installed(context)).unwrap_or("chrony");
     let (mut diff, mut ops) = (Vec::new(), Vec::new());
     if !is_kept(context) {
-        diff.push("+ chrony.service, enabled and active".to_owned());
-        ops.push(op::node("service.run", "start chrony", include_str!("time/start-chrony.sh"), 120));
+        let unit = format!("{daemon}.service");
+        let is_masked = context.seen.units.get(&unit).is_some_and(|seen| seen.load == "masked");
+        diff.push(format!("+ {unit}, {}enabled and active", if is_masked { "unmasked, " } else { "" }));
+        let script = shell::file(include_str!("time/start.sh"), &[("kb_unit", &unit)]);
+        ops.push(op::node("service.run", format!("start {daemon}"), script, 120));
     }
     // If the host sets the clock, no servers are needed either.
-    if daemon.is_some() || !ops.is_empty() {
-        match servers(time, daemon.unwrap_or("chrony"), context) {
+    if active.is_some() || !ops.is_empty() {
+        match servers(time, daemon, context) {
             Ok(None) => {}
-            Ok(Some((line, change))) => {
-                diff.push(line);
+            Ok(Some((lines, change))) => {
+                diff.extend(lines);
                 ops.push(change);
             }
             Err(refusal) => return refusal,
@@ -60,19 +89,25 @@ pub fn judge(time: &Time, context: &Context<'_>) -> Verdict {
     if diff.is_empty() { Verdict::Satisfied } else { op::change(diff, ops) }
 }
 
-/// Configures the inventory's servers in the active time daemon.
-fn servers(time: &Time, daemon: &str, context: &Context<'_>) -> Result<Option<(String, Op)>, Verdict> {
+/// Configures the inventory's servers in a time daemon.
+fn servers(time: &Time, daemon: &str, context: &Context<'_>) -> Result<Option<(Vec<String>, Op)>, Verdict> {
     if time.servers.is_empty() {
         return Ok(None);
     }
     let all = time.servers.join(" ");
-    let (path, text, tell) = match daemon {
+    // Each file with its text, its summary, and the command that makes the daemon read it.
+    let mut files = match daemon {
         "chrony" | "chronyd" => {
             let text = time.servers.iter().map(|server| format!("server {server} iburst\n")).collect();
-            (CHRONY, text, "chronyc reload sources")
+            let (path, mode) = CHRONY_MODE;
+            vec![
+                (CHRONY, text, all.as_str(), "chronyc reload sources"),
+                (path, mode.to_owned(), mode.trim_end(), "systemctl restart chrony.service"),
+            ]
         }
         "systemd-timesyncd" => {
-            (TIMESYNCD, format!("[Time]\nNTP={all}\n"), "systemctl restart systemd-timesyncd.service")
+            let text = format!("[Time]\nNTP={all}\n");
+            vec![(TIMESYNCD, text, all.as_str(), "systemctl restart systemd-timesyncd.service")]
         }
         other => {
             return Err(op::refused(
@@ -81,20 +116,22 @@ fn servers(time: &Time, daemon: &str, context: &Context<'_>) -> Result<Option<(S
             ));
         }
     };
-    if context.seen.has_text(path, &text) {
-        return Ok(None);
-    }
-    let script = format!("{}\n{tell}", write::put(path, write::Source::Text(&text), Mode::PUBLIC, write::ROOT));
-    let op = op::node("time.servers", format!("use {all} as time servers"), script, 120);
-    Ok(Some((format!("~ {path}: {all}"), op)))
+    files.retain(|(path, text, ..)| !context.seen.has_text(path, text));
+    // A restart reads all files, so the last command is enough.
+    let Some(&(.., tell)) = files.last() else { return Ok(None) };
+    let put =
+        files.iter().map(|(path, text, ..)| write::put(path, write::Source::Text(text), Mode::PUBLIC, write::ROOT));
+    let script = put.chain([tell.to_owned()]).collect::<Vec<_>>().join("\n");
+    let diff = files.iter().map(|(path, _, summary, _)| format!("~ {path}: {summary}")).collect();
+    Ok(Some((diff, op::node("time.servers", format!("use {all} as time servers"), script, 120))))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::{
-        model::observe::CommandSeen,
-        step::testing::{World, change, kinds, reason, sh},
+        model::observe::{CommandSeen, PackageSeen, UnitSeen},
+        step::testing::{World, change, kinds, programs, reason, script, sh, sh_with},
     };
 
     fn verdict(world: &World, servers: &[&str]) -> Verdict {
@@ -117,6 +154,7 @@ mod tests {
     fn servers_are_set_for_the_running_daemon() {
         let mut world = World::bare();
         assert_eq!(kinds(&change(verdict(&world, &["ntp.example"]))), ["service.run", "time.servers"]);
+        world.file(CHRONY_MODE.0, CHRONY_MODE.1);
         for (daemon, path) in [("chrony", CHRONY), ("systemd-timesyncd", TIMESYNCD)] {
             world.seen.facts.clock.daemon = Some(daemon.into());
             assert_eq!(change(verdict(&world, &["ntp.example"])).diff, [format!("~ {path}: ntp.example")]);
@@ -130,5 +168,50 @@ mod tests {
     #[test]
     fn script_needs_only_a_shell() {
         assert!(matches!(sh(OWN_CLOCK_SCRIPT).unwrap().as_str(), "0\n" | "1\n"));
+    }
+
+    /// Runs all ops below a folder, and returns how they change services.
+    fn run(verdict: Verdict, root: &std::path::Path, state: &str) -> String {
+        let systemctl = format!(
+            "case $* in *is-enabled*) echo {state}; exit 1 ;; *is-active*) exit 3 ;; esac\n[ $1 != -q ] || shift\necho \"$*\""
+        );
+        let path = programs(root, &[("systemctl", &systemctl), ("chronyc", "echo chronyc \"$@\"")]);
+        let change = change(verdict);
+        let moved = |op| script(&change, op).replace("/etc/", &format!("{}/", root.display()));
+        (0..change.ops.len()).map(|op| sh_with(&moved(op), &[("PATH", &path)]).unwrap()).collect()
+    }
+
+    #[test]
+    fn installed_daemon_is_started_and_configured() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut world = World::bare();
+        let package = PackageSeen { version: Some("255".into()), ..PackageSeen::default() };
+        world.seen.packages.insert("systemd-timesyncd".into(), package);
+        let verbs = |said: String| {
+            let calls = said.lines().map(|line| line.strip_suffix(" systemd-timesyncd.service").unwrap().trim());
+            calls.collect::<Vec<_>>().join(", ")
+        };
+        assert_eq!(verbs(run(verdict(&world, &["ntp.example"]), folder.path(), "disabled")), "enable, start, restart");
+        let masked = UnitSeen { load: "masked".into(), ..UnitSeen::default() };
+        world.seen.units.insert("systemd-timesyncd.service".into(), masked);
+        assert_eq!(change(verdict(&world, &[])).diff, ["+ systemd-timesyncd.service, unmasked, enabled and active"]);
+        assert_eq!(
+            verbs(run(verdict(&world, &[]), folder.path(), "masked")),
+            "unmask, unmask --runtime, enable, start"
+        );
+    }
+
+    #[test]
+    fn chrony_follows_the_servers_without_authenticated_ones() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut world = World::bare();
+        world.seen.facts.clock.daemon = Some("chrony".into());
+        world.file(CHRONY, "server ntp.example iburst\n");
+        assert_eq!(run(verdict(&world, &["ntp.example"]), folder.path(), "enabled"), "restart chrony.service\n");
+        let mode = std::fs::read_to_string(folder.path().join("chrony/conf.d/kbootstrap.conf")).unwrap();
+        assert_eq!(mode, "authselectmode ignore\n");
+        world.file(CHRONY_MODE.0, &mode);
+        assert!(matches!(verdict(&world, &["ntp.example"]), Verdict::Satisfied));
+        assert_eq!(run(verdict(&world, &["other.example"]), folder.path(), "enabled"), "chronyc reload sources\n");
     }
 }

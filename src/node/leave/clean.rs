@@ -35,6 +35,7 @@ const OWN: &[&str] = &[
     proxy::CONTAINERD_PATH,
     proxy::DOCKER_PATH,
     cri_dockerd::UNIT_PATH,
+    "/etc/chrony/conf.d/kbootstrap.conf",
     "/etc/chrony/sources.d/kbootstrap.sources",
     "/etc/systemd/timesyncd.conf.d/kbootstrap.conf",
     // Only the files: containerd watches the folder of the first one.

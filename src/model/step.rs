@@ -306,6 +306,8 @@ pub enum Assert {
     Mtu,
     /// No stuck process has a lock of apt, and no hold keeps a package at another version.
     Apt,
+    /// AppArmor doesn't keep curl from etcd's certificates or Docker's socket.
+    Apparmor,
 }
 
 /// Tests that run on the machine before any change.

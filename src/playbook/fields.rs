@@ -49,7 +49,7 @@ const DISKS: [(&str, ()); 1] = [("etcd", ())];
 /// What a probe can connect to.
 const PEERS: [(&str, ()); 1] = [("nodes", ())];
 
-const ASSERTS: [(&str, Assert); 16] = [
+const ASSERTS: [(&str, Assert); 17] = [
     ("os", Assert::Os),
     ("systemd", Assert::Systemd),
     ("cgroups", Assert::Cgroups),
@@ -66,6 +66,7 @@ const ASSERTS: [(&str, Assert); 16] = [
     ("ports", Assert::Ports),
     ("other-kubernetes", Assert::OtherKubernetes),
     ("apt", Assert::Apt),
+    ("apparmor", Assert::Apparmor),
 ];
 
 const ACTIONS: [(&str, Action); 19] = [

@@ -1,6 +1,7 @@
 //! Conditions that are checked before any change. If one doesn't hold, the plan refuses to run, with a reason and a hint.
 //! Conditions that only matter for joining a cluster aren't checked again later.
 
+mod apparmor;
 mod apt;
 mod clock;
 mod identity;
@@ -17,6 +18,7 @@ pub fn reads(assert: Assert) -> Vec<Read> {
         Assert::Kernel => machine::kernel_reads(),
         Assert::Networks => network::reads(),
         Assert::Apt => apt::reads(),
+        Assert::Apparmor => apparmor::reads(),
         _ => Vec::new(),
     }
 }
@@ -39,6 +41,7 @@ pub fn judge(assert: Assert, context: &Context<'_>) -> Verdict {
         Assert::Dns => network::dns(context),
         Assert::Mtu => network::mtu(context),
         Assert::Apt => apt::judge(context),
+        Assert::Apparmor => apparmor::judge(context),
     }
 }
 

@@ -40,7 +40,7 @@ fn link(name: &str, mac: &str, address: &str) -> Link {
     Link { name: name.into(), mac: mac.into(), mtu: 1500, addresses: vec![address.into()] }
 }
 
-const ALL: [Assert; 15] = [
+const ALL: [Assert; 16] = [
     Assert::Os,
     Assert::Systemd,
     Assert::Kernel,
@@ -56,6 +56,7 @@ const ALL: [Assert; 15] = [
     Assert::Dns,
     Assert::Mtu,
     Assert::Apt,
+    Assert::Apparmor,
 ];
 
 #[test]
@@ -296,4 +297,22 @@ fn only_holds_at_other_versions_are_refused() {
     for ours in [None, Some("1.30.14-1.1")] {
         assert!(matches!(held(ours), Verdict::Satisfied), "{ours:?}");
     }
+}
+
+#[test]
+fn confined_curl_is_refused_where_it_needs_files() {
+    let folder = tempfile::tempdir().unwrap();
+    let with = |node: &str, profiles: &str| {
+        std::fs::write(folder.path().join("profiles"), profiles).unwrap();
+        let [Read::Command { id, script }] = &reads(Assert::Apparmor)[..] else { panic!("one command") };
+        let script = script.replace("/sys/kernel/security/apparmor", folder.path().to_str().unwrap());
+        let stdout = sh_with(&script, &[]).unwrap_or_default().into_bytes();
+        let mut world = suitable();
+        world.seen.commands.insert(id.clone(), CommandSeen { code: 0, stdout });
+        verdict(&world, node, Assert::Apparmor)
+    };
+    let enforced = "runc (unconfined)\ncurl (enforce)\n";
+    assert_eq!(reason(with("cp2", enforced)), "AppArmor confines curl, which kbootstrap needs to reach etcd");
+    assert!(matches!(with("w1", enforced), Verdict::Satisfied));
+    assert!(matches!(with("cp2", "curl (complain)\nsnap.curl.curl (enforce)\n"), Verdict::Satisfied));
 }

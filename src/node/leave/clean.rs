@@ -37,6 +37,7 @@ const OWN: &[&str] = &[
     cri_dockerd::UNIT_PATH,
     "/etc/chrony/conf.d/kbootstrap.conf",
     "/etc/chrony/sources.d/kbootstrap.sources",
+    "/etc/systemd/networkd.conf.d/kbootstrap.conf",
     "/etc/systemd/timesyncd.conf.d/kbootstrap.conf",
     // Only the files: containerd watches the folder of the first one.
     "/etc/cni/net.d/10-flannel.conflist",

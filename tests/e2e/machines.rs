@@ -120,6 +120,33 @@ fn ubuntu_with_rust_tools_joins() {
     lab.assert_converged();
 }
 
+/// What unattended upgrades do at any time: they restart systemd-networkd, and lock dpkg.
+#[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
+fn routes_survive_networkd_and_reset_waits_for_dpkg() {
+    let shape = Shape { vms: vec!["w1"], variants: vec![("w1", "apt-lock")], ..Shape::of(1, 1) };
+    let lab = Lab::up("machine-routed", shape);
+    let mut inventory: toml_edit::DocumentMut =
+        fs::read_to_string(lab.inventory()).expect("an inventory").parse().expect("TOML");
+    inventory["network"]["kind"] = toml_edit::value("routed");
+    fs::write(lab.inventory(), inventory.to_string()).expect("written");
+    Running::up(&lab, &[]).end(RUN).with(0);
+
+    // kube-router is stopped, because it would add the route again.
+    let route = || lab.ssh("w1", "ip -4 route show via 10.77.0.11").success();
+    lab.ssh("w1", "sudo pkill -STOP -x kube-router").success();
+    let before = route();
+    assert_ne!(before, "");
+    let online = "sudo /usr/lib/systemd/systemd-networkd-wait-online -i eth0";
+    lab.ssh("w1", &format!("sudo systemctl restart systemd-networkd && {online}")).success();
+    assert_eq!(route(), before);
+    lab.ssh("w1", "sudo pkill -CONT -x kube-router").success();
+
+    lab.ssh("w1", "sudo systemd-run /usr/local/sbin/lab-apt-lock 120").success();
+    reset(&lab);
+    assert_eq!(lab.ssh("w1", "apt-mark showhold").success(), "");
+}
+
 /// The lab's faults also affect VMs. What needs the node's processes is refused.
 fn faults_work(lab: &Lab) {
     let reached = || lab.ssh("cp1", "ping -c 1 -W 5 10.77.0.21").ok();

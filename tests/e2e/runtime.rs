@@ -8,7 +8,7 @@ use crate::lab::{Lab, Shape, probe::Prober, running::Running, workload::SERVICE}
 
 const NODES: [&str; 3] = ["cp1", "w1", "w2"];
 /// Another version of kube-router that the lab serves, besides kbootstrap's default.
-const KUBE_ROUTER: &str = "v2.1.0-lab";
+const KUBE_ROUTER: &str = "v2.11.1-lab";
 const RUN: Duration = Duration::from_secs(900);
 
 /// The versions of containerd that the lab serves, oldest first.

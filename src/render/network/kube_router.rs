@@ -10,7 +10,8 @@ use crate::model::cluster::{ClusterSpec, SecurityProfile};
 use crate::model::net::Family;
 
 const REPOSITORY: &str = "docker.io/cloudnativelabs/kube-router";
-const VERSION: &str = "v2.1.0";
+/// An inventory may name any version from v2.1.0 on, and an unknown flag is fatal. So only flags of v2.1.0 are passed.
+const VERSION: &str = "v2.11.1";
 
 pub const NAME: &str = "kube-router";
 pub const NAMESPACE: &str = "kube-system";

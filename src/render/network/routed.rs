@@ -44,6 +44,10 @@ fn args(spec: &ClusterSpec) -> Vec<String> {
     if spec.network.mtu.is_some() {
         args.push("--auto-mtu=false".to_owned());
     }
+    // A BGP router id has 32 bits. kube-router uses the node's first address, and exits if that is an IPv6 address.
+    if spec.nodes.iter().any(|node| node.node_ip().is_ipv6()) {
+        args.push("--router-id=generate".to_owned());
+    }
     args
 }
 
@@ -71,6 +75,7 @@ fn cni_config(spec: &ClusterSpec) -> Value {
 mod tests {
     use super::*;
     use crate::model::cluster::Mtu;
+    use crate::model::net::Families;
     use crate::render::sample;
 
     #[test]
@@ -80,5 +85,16 @@ mod tests {
         spec.network.mtu = Some(Mtu::new(1400).unwrap());
         assert_eq!(args(&spec).last().unwrap(), "--auto-mtu=false");
         assert_eq!(cni_config(&spec)["plugins"][0]["mtu"], 1400);
+    }
+
+    #[test]
+    fn nodes_with_ipv6_first_get_a_router_id() {
+        let mut spec = sample::dual_stack();
+        assert_eq!(args(&spec), ["--bgp-graceful-restart=true"]);
+        for node in &mut spec.nodes {
+            let ips: Vec<_> = node.node_ips.iter().copied().collect();
+            node.node_ips = Families::new(ips.into_iter().rev()).unwrap();
+        }
+        assert_eq!(args(&spec), ["--bgp-graceful-restart=true", "--router-id=generate"]);
     }
 }

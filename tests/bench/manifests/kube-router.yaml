@@ -33,7 +33,7 @@ spec:
       tolerations: [{operator: Exists}]
       containers:
       - name: kube-router
-        image: docker.io/cloudnativelabs/kube-router:v2.1.0
+        image: docker.io/cloudnativelabs/kube-router:v2.11.1
         args: [--run-router=false, --run-firewall=true, --run-service-proxy=false, --kubeconfig=]
         env:
         - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}

@@ -97,7 +97,8 @@ mod tests {
     fn registries_are_named_once() {
         let mut spec = sample::cluster();
         let worker = spec.nodes[4].clone();
-        assert_eq!(registry_urls(&spec, &worker), ["https://registry.k8s.io/v2/", "https://registry-1.docker.io/v2/"]);
+        let public = ["https://registry.k8s.io/v2/", "https://ghcr.io/v2/", "https://registry-1.docker.io/v2/"];
+        assert_eq!(registry_urls(&spec, &worker), public);
         spec.image_repository = "mirror.example:5000/k8s".parse().unwrap();
         assert_eq!(registry_urls(&spec, &worker)[0], "https://mirror.example:5000/v2/");
         let mirror = "https://mirror.example:5000/hub".parse().unwrap();

@@ -28,8 +28,8 @@ sudo sysctl -q -p /etc/sysctl.d/99-kubernetes.conf
 sudo systemctl restart containerd
 sudo systemctl enable -q kubelet
 echo 10.77.0.11 kube-api.lab | sudo tee -a /etc/hosts > /dev/null
-images="registry.k8s.io/pause:3.9 registry.k8s.io/kube-proxy:v$VERSION docker.io/flannel/flannel:v0.28.11
-  docker.io/flannel/flannel-cni-plugin:v1.5.1-flannel2 docker.io/cloudnativelabs/kube-router:v2.11.1"
+images="registry.k8s.io/pause:3.9 registry.k8s.io/kube-proxy:v$VERSION ghcr.io/flannel-io/flannel:v0.28.11
+  ghcr.io/flannel-io/flannel-cni-plugin:v1.10.0-flannel1 docker.io/cloudnativelabs/kube-router:v2.11.1"
 if [ "$ROLE" = control-plane ]; then
   for program in kube-apiserver kube-controller-manager kube-scheduler; do images+=" registry.k8s.io/$program:v$VERSION"; done
   images+=" registry.k8s.io/etcd:3.5.24-0"

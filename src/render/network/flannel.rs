@@ -8,11 +8,25 @@ use super::{
     host_path, image_of, mount, read_only_mount, service_account,
 };
 use crate::model::cluster::ClusterSpec;
+use crate::model::image::ImageTag;
 use crate::model::net::Family;
 
-const REPOSITORY: &str = "docker.io/flannel/flannel";
 const VERSION: &str = "v0.28.11";
-pub const CNI_IMAGE: &str = "docker.io/flannel/flannel-cni-plugin:v1.5.1-flannel2";
+
+/// A registry with flannel's images.
+struct Source {
+    flannel: &'static str,
+    plugin: &'static str,
+}
+
+/// The images that flannel's own manifest names.
+const GITHUB: Source =
+    Source { flannel: "ghcr.io/flannel-io/flannel", plugin: "ghcr.io/flannel-io/flannel-cni-plugin:v1.10.0-flannel1" };
+/// Docker Hub limits pulls, and lacks the tags of some releases.
+const DOCKER_HUB: Source =
+    Source { flannel: "docker.io/flannel/flannel", plugin: "docker.io/flannel/flannel-cni-plugin:v1.5.1-flannel2" };
+/// The first release whose workflow also pushes to ghcr.io.
+const FIRST_ON_GITHUB: [u32; 3] = [0, 26, 4];
 
 const NAME: &str = "kube-flannel";
 
@@ -22,7 +36,25 @@ const INSTALL: &str =
 
 /// flannel's image.
 pub fn image(spec: &ClusterSpec) -> String {
-    image_of(REPOSITORY, VERSION, spec.network.flannel.as_ref())
+    image_of(source(spec).flannel, VERSION, spec.network.flannel.as_ref())
+}
+
+/// The image with flannel's CNI plugin.
+pub fn plugin_image(spec: &ClusterSpec) -> String {
+    source(spec).plugin.to_owned()
+}
+
+/// ghcr.io, unless the inventory only works with Docker Hub. Nodes with a mirror of just that may reach nothing else.
+fn source(spec: &ClusterSpec) -> Source {
+    let only_hub_is_mirrored = spec.images.mirror("docker.io").is_some() && spec.images.mirror("ghcr.io").is_none();
+    if only_hub_is_mirrored || !spec.network.flannel.as_ref().is_none_or(is_on_github) { DOCKER_HUB } else { GITHUB }
+}
+
+/// Whether it's the plain tag of a release on ghcr.io. Each registry gets its own build, so a digest only fits one of them.
+fn is_on_github(tag: &ImageTag) -> bool {
+    let Some(release) = tag.as_str().strip_prefix('v') else { return false };
+    let numbers: Option<Vec<u32>> = release.split('.').map(|number| number.parse().ok()).collect();
+    matches!(numbers.as_deref(), Some(&[major, minor, patch]) if [major, minor, patch] >= FIRST_ON_GITHUB)
 }
 
 /// The size of the VXLAN header. flannel subtracts it from the configured MTU.
@@ -102,7 +134,7 @@ fn pod(spec: &ClusterSpec) -> Value {
         // One container for both files: each one delays the node by more than a second.
         "initContainers": [{
             "name": "install-cni",
-            "image": CNI_IMAGE,
+            "image": plugin_image(spec),
             "command": ["/bin/sh", "-ec", INSTALL],
             "volumeMounts": [
                 mount("cni-plugin", "/opt/cni/bin"),
@@ -142,6 +174,32 @@ mod tests {
     use super::*;
     use crate::model::cluster::Mtu;
     use crate::render::sample;
+
+    #[test]
+    fn a_mirror_of_docker_hub_alone_keeps_being_used() {
+        let mut spec = sample::cluster();
+        let images = |spec: &ClusterSpec| [image(spec), plugin_image(spec)];
+        let github = ["ghcr.io/flannel-io/flannel:v0.28.11", "ghcr.io/flannel-io/flannel-cni-plugin:v1.10.0-flannel1"];
+        let hub = ["docker.io/flannel/flannel:v0.28.11", "docker.io/flannel/flannel-cni-plugin:v1.5.1-flannel2"];
+        assert_eq!(images(&spec), github);
+        for (registry, wanted) in [("registry.k8s.io", github), ("docker.io", hub), ("ghcr.io", github)] {
+            spec.images.mirrors.insert(registry.parse().unwrap(), "https://mirror.example".parse().unwrap());
+            assert_eq!(images(&spec), wanted, "with a mirror of {registry} too");
+        }
+    }
+
+    #[test]
+    fn a_pinned_tag_comes_from_a_registry_that_has_it() {
+        let digest = format!("v0.28.11@sha256:{}", "0a".repeat(32));
+        let github = ["v0.26.4", "v0.26.10", "v0.28.9", "v1.0.0"].map(|tag| (tag, "ghcr.io/flannel-io"));
+        let hub = ["v0.26.3", "v0.9.1", "0.28.9", "v0.27.0-arm64", &digest].map(|tag| (tag, "docker.io/flannel"));
+        for (tag, owner) in github.into_iter().chain(hub) {
+            let mut spec = sample::cluster();
+            spec.network.flannel = Some(tag.parse().unwrap());
+            assert_eq!(image(&spec), format!("{owner}/flannel:{tag}"));
+            assert!(plugin_image(&spec).starts_with(owner), "{tag}");
+        }
+    }
 
     #[test]
     fn net_config_follows_the_families_and_the_mtu() {

@@ -73,7 +73,7 @@ pub fn pods(spec: &ClusterSpec) -> Vec<(String, String)> {
 /// The images of the wanted pod network, in the order of its manifests.
 pub fn images(spec: &ClusterSpec) -> Vec<ImageRef> {
     let images = match spec.network.kind {
-        NetworkKind::Flannel => vec![flannel::CNI_IMAGE.to_owned(), flannel::image(spec), kube_router::image(spec)],
+        NetworkKind::Flannel => vec![flannel::plugin_image(spec), flannel::image(spec), kube_router::image(spec)],
         NetworkKind::Routed => vec![kube_router::image(spec)],
         NetworkKind::None => Vec::new(),
     };

@@ -15,6 +15,12 @@ for kb_url in $kb_urls; do
     curl -sSL --cacert "$kb_cas" -o /dev/null -w '%{http_code}' --connect-timeout 10 --max-time 40 --retry 1 "$kb_url"
   ); then
     echo "the registry at $kb_url doesn't answer" >&2
+    case $kb_url in
+      https://ghcr.io/*)
+        echo "flannel's images come from there: allow ghcr.io and pkg-containers.githubusercontent.com," \
+          'or add a mirror of ghcr.io under [images.mirrors]' >&2
+        ;;
+    esac
     # The proxy's URL may contain a password.
     if [ -n "$kb_login_proxy" ] && [ -z "${https_proxy-}" ]; then
       echo "this machine has a proxy in its environment: set it under [proxy]" >&2

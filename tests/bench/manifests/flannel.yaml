@@ -43,11 +43,11 @@ spec:
       serviceAccountName: flannel
       tolerations: [{operator: Exists}]
       initContainers:
-      - {name: cni-plugin, image: "docker.io/flannel/flannel-cni-plugin:v1.5.1-flannel2", command: [cp], args: [-f, /flannel, /opt/cni/bin/flannel], volumeMounts: [{name: bin, mountPath: /opt/cni/bin}]}
-      - {name: cni-conf, image: "docker.io/flannel/flannel:v0.28.11", command: [cp], args: [-f, /etc/kube-flannel/cni-conf.json, /etc/cni/net.d/10-flannel.conflist], volumeMounts: [{name: net, mountPath: /etc/cni/net.d}, {name: cfg, mountPath: /etc/kube-flannel}]}
+      - {name: cni-plugin, image: "ghcr.io/flannel-io/flannel-cni-plugin:v1.10.0-flannel1", command: [cp], args: [-f, /flannel, /opt/cni/bin/flannel], volumeMounts: [{name: bin, mountPath: /opt/cni/bin}]}
+      - {name: cni-conf, image: "ghcr.io/flannel-io/flannel:v0.28.11", command: [cp], args: [-f, /etc/kube-flannel/cni-conf.json, /etc/cni/net.d/10-flannel.conflist], volumeMounts: [{name: net, mountPath: /etc/cni/net.d}, {name: cfg, mountPath: /etc/kube-flannel}]}
       containers:
       - name: kube-flannel
-        image: docker.io/flannel/flannel:v0.28.11
+        image: ghcr.io/flannel-io/flannel:v0.28.11
         command: [/opt/bin/flanneld, --ip-masq, --kube-subnet-mgr]
         env: [{name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}, {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}]
         securityContext: {capabilities: {add: [NET_ADMIN, NET_RAW]}}

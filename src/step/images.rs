@@ -37,7 +37,8 @@ pub fn judge(images: &[String], context: &Context<'_>) -> Verdict {
     }
     let diff = missing.iter().map(|image| format!("+ {image}")).collect();
     let what = format!("pull {} images", missing.len());
-    op::change(diff, vec![op::node("image.pull", what, script(&missing), PULL_S)])
+    let script = script(&missing, context.spec.runtime_of(context.node));
+    op::change(diff, vec![op::node("image.pull", what, script, PULL_S)])
 }
 
 /// How containerd lists an image that was pulled with this name: if it has a digest, the tag is dropped.
@@ -48,8 +49,8 @@ fn listed(image: &str) -> Cow<'_, str> {
     format!("{}@{digest}", &name[..tag]).into()
 }
 
-fn script(images: &[&str]) -> String {
-    shell::file(include_str!("images/pull.sh"), &[("kb_images", &images.join(" "))])
+fn script(images: &[&str], runtime: RuntimeKind) -> String {
+    shell::file(include_str!("images/pull.sh"), &[("kb_images", &images.join(" ")), ("kb_runtime", &runtime)])
 }
 
 #[cfg(test)]
@@ -91,10 +92,52 @@ mod tests {
         let body = "case $2 in b/gone:1) echo 'rpc: not found' >&2; exit 1;; c/flaky:1) [ \"$(grep -c flaky \"${0%/*}/log\")\" -ge 3 ];; esac";
         let log = "echo \"$*\" >> \"${0%/*}/log\"";
         let path = programs(folder.path(), &[("crictl", &format!("{log}\n{body}")), ("sleep", ":")]);
-        let error = sh_with(&script(&["a/a:1", "b/gone:1", "c/flaky:1"]), &[("PATH", &path)]).unwrap_err();
+        let script = script(&["a/a:1", "b/gone:1", "c/flaky:1"], RuntimeKind::Containerd);
+        let error = sh_with(&script, &[("PATH", &path)]).unwrap_err();
         assert_eq!(error, "could not pull b/gone:1:\nrpc: not found\n");
         let log = std::fs::read_to_string(folder.path().join("log")).unwrap();
         let asked = |name: &str| log.lines().filter(|line| line.contains(name)).count();
         assert_eq!((asked("a/a:1"), asked("b/gone:1"), asked("c/flaky:1")), (1, 1, 3));
+    }
+
+    /// The error output if each pull of the image fails with these words.
+    fn failure(image: &str, runtime: RuntimeKind, words: &str) -> String {
+        let folder = tempfile::tempdir().unwrap();
+        let path = programs(folder.path(), &[("crictl", &format!("echo '{words}' >&2; exit 1")), ("sleep", ":")]);
+        sh_with(&script(&[image], runtime), &[("PATH", &path)]).unwrap_err()
+    }
+
+    #[test]
+    fn a_rate_limit_is_explained() {
+        let head = "unexpected status from HEAD request to https://r.example/v2/a/b/manifests/1: 429 Too Many Requests";
+        let said = failure("docker.io/a/b:1", RuntimeKind::Containerd, head);
+        assert!(said.contains(head) && said.contains("Docker Hub limits pulls"), "{said}");
+        assert!(said.ends_with("add a mirror of docker.io under [images.mirrors]\n"), "{said}");
+
+        // Docker can't use mirrors.
+        let said = failure("docker.io/a/b:1", RuntimeKind::Docker, "Error response from daemon: toomanyrequests: no");
+        assert!(said.contains("Docker Hub limits pulls") && said.contains("docker login docker.io"), "{said}");
+        assert!(!said.contains("mirror"), "{said}");
+
+        let said = failure("quay.io/a/b:1", RuntimeKind::Containerd, head);
+        assert!(said.contains("quay.io limits pulls") && !said.contains("Docker Hub"), "{said}");
+        let said = failure("docker.io/a/b:1", RuntimeKind::Containerd, "blob sha256:0429ab: connection reset");
+        assert!(!said.contains("limit"), "{said}");
+    }
+
+    #[test]
+    fn preflight_says_what_to_do_about_a_blocked_or_limiting_registry() {
+        let said = |url: &str, curl: &str| {
+            let folder = tempfile::tempdir().unwrap();
+            let path = programs(folder.path(), &[("curl", curl)]);
+            let values = shell::assign(&[("kb_urls", &url), ("kb_ca", &""), ("kb_login_proxy", &"")]);
+            let any_file = folder.path().join("curl");
+            let script = include_str!("probe/registry.sh")
+                .replace("/etc/ssl/certs/ca-certificates.crt", any_file.to_str().unwrap());
+            sh_with(&format!("{values}{script}"), &[("PATH", &path)]).unwrap_err()
+        };
+        assert!(said("https://ghcr.io/v2/", "exit 28").contains("flannel's images come from there: allow ghcr.io"));
+        assert!(!said("https://registry.k8s.io/v2/", "exit 28").contains("flannel"));
+        assert!(said("https://registry-1.docker.io/v2/", "echo 429").contains("[images.mirrors]"));
     }
 }

@@ -31,6 +31,11 @@ for kb_url in $kb_urls; do
   case $kb_code in
     # 401 is fine: it shows that the registry is reachable.
     2?? | 401 | 403) ;;
+    429)
+      echo "the registry at $kb_url limits requests from this address (HTTP status 429):" \
+        'run the same command later, or add a mirror under [images.mirrors]' >&2
+      kb_failed=1
+      ;;
     *)
       echo "the registry at $kb_url answered with HTTP status $kb_code" >&2
       kb_failed=1

@@ -83,7 +83,7 @@ impl Machine {
         file("var/lib/etcd/member/snap/db", "db");
         fs::create_dir_all(root.path().join("run/kube-backup")).unwrap();
         let mut spec = testing::spec();
-        let recipient = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kudmp87qqkcyqv3";
+        let recipient = "age1example0example0example0example0example0example0qqqq4ds6jr";
         spec.backup.recipients = vec![recipient.parse().unwrap()];
         let schedule = Schedule { calendar: "daily".parse().unwrap(), keep };
         let script = schedule::script(&spec, &spec.nodes[0], &schedule)

@@ -27,11 +27,15 @@ impl AgeRecipient {
                 .hint("use its public key instead: `age-keygen -y FILE` prints it"));
         }
         let digits = |rest: &str| rest.bytes().all(|byte| b"qpzry9x8gf2tvdw0s3jn54khce6mua7l".contains(&byte));
-        match text.strip_prefix("age1") {
-            Some(rest) if text.len() == LENGTH && digits(rest) => Ok(()),
-            _ => Err(Invalid::new(format!("`{}` is not an age recipient", text.escape_debug()))
-                .hint("`age-keygen` creates a key and prints its recipient, which starts with `age1`")),
+        if text.len() != LENGTH || !text.strip_prefix("age1").is_some_and(digits) {
+            return Err(Invalid::new(format!("`{}` is not an age recipient", text.escape_debug()))
+                .hint("`age-keygen` creates a key and prints its recipient, which starts with `age1`"));
         }
+        if text.parse::<age::x25519::Recipient>().is_err() {
+            return Err(Invalid::new(format!("`{text}` is not an age recipient: its checksum is wrong"))
+                .hint("it probably has a typo; `age-keygen -y FILE` prints the recipient of your key"));
+        }
+        Ok(())
     }
 }
 
@@ -308,10 +312,22 @@ mod tests {
 
     #[test]
     fn only_public_keys_are_accepted() {
-        let good = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kudmp87qqkcyqv3";
+        let good = "age1example0example0example0example0example0example0qqqq4ds6jr";
         assert!(good.len() == LENGTH && AgeRecipient::new(good).is_ok());
         for bad in ["", "age1", "AGE-SECRET-KEY-1QQQ", "ssh-ed25519 AAAA", &good[..61], &good.replace('q', "b")] {
             assert!(AgeRecipient::new(bad).is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn a_typo_in_a_recipient_is_refused() {
+        let good = age::x25519::Identity::generate().to_public().to_string();
+        assert!(AgeRecipient::new(good.as_str()).is_ok());
+        for at in "age1".len()..LENGTH {
+            let mut typo = good.clone();
+            typo.replace_range(at..=at, if good[at..].starts_with('q') { "p" } else { "q" });
+            let refused = AgeRecipient::new(typo).unwrap_err();
+            assert!(refused.message().contains("its checksum is wrong"), "{refused:?}");
         }
     }
 }

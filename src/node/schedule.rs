@@ -166,7 +166,7 @@ mod tests {
 
     fn world(calendar: Option<&str>) -> World {
         let mut world = World::live("cp1");
-        let recipient = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kudmp87qqkcyqv3";
+        let recipient = "age1example0example0example0example0example0example0qqqq4ds6jr";
         world.spec.backup.recipients = vec![recipient.parse().unwrap()];
         world.spec.backup.schedule =
             calendar.map(|calendar| Schedule { calendar: calendar.parse().unwrap(), keep: Schedule::KEEP });

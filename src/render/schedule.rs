@@ -139,7 +139,7 @@ mod tests {
     fn scheduled() -> (ClusterSpec, Schedule) {
         let mut spec = sample::cluster();
         let schedule = Schedule { calendar: "daily".parse().unwrap(), keep: 7 };
-        let recipient = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kudmp87qqkcyqv3";
+        let recipient = "age1example0example0example0example0example0example0qqqq4ds6jr";
         spec.backup.recipients = vec![recipient.parse().unwrap()];
         spec.backup.schedule = Some(schedule.clone());
         (spec, schedule)

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 pub const PAGES: [&str; 5] = ["CHANGELOG.md", "CONTRIBUTING.md", "README.md", "SECURITY.md", "vagrant/README.md"];
 
 /// Replaces command substitutions. It's an age recipient.
-pub const SUBSTITUTED: &str = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kudmp87qqkcyqv3";
+pub const SUBSTITUTED: &str = "age1example0example0example0example0example0example0qqqq4ds6jr";
 
 /// A code block with the language of its fence. Indented blocks are `sh`.
 pub struct Block {

@@ -175,6 +175,8 @@ spec:
               memory: 64Mi
           securityContext:
             allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
+            # Traefik buffers requests and responses in /tmp, and an emptyDir would block drains. The image's other files
+            # belong to root, so this user can't change them.
+            readOnlyRootFilesystem: false
             capabilities:
               drop: [ALL]

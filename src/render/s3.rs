@@ -15,6 +15,7 @@ pub const KEY_PATH: &str = "/etc/kbootstrap/backup-s3";
 const MAC: &str = include_str!("s3/hmac.sh");
 
 /// The shell function `kb_upload FILE NAME`, which uploads a file as `PREFIX/NODE/NAME`. The limit for one file is 5 GiB.
+/// Unless the answer has a status of 2xx, it fails and prints the reason.
 pub fn upload(s3: &S3Spec, node: &NodeSpec) -> String {
     let upload = shell::file(
         include_str!("s3/upload.sh"),
@@ -30,33 +31,4 @@ pub fn upload(s3: &S3Spec, node: &NodeSpec) -> String {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::{io::Write, process::Stdio};
-
-    use super::*;
-
-    /// Test cases 1, 2 and 6 of RFC 4231: a binary key, a text key, and a key longer than a block.
-    #[test]
-    fn it_is_hmac_sha256() {
-        for (key, message, wanted) in [
-            ("0b".repeat(20), "Hi There", "b0344c61d8db38535ca8afceaf0bf12b881dc200c9833da726e9376c2e32cff7"),
-            (
-                "4a656665".into(),
-                "what do ya want for nothing?",
-                "5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843",
-            ),
-            (
-                "aa".repeat(131),
-                "Test Using Larger Than Block-Size Key - Hash Key First",
-                "60e431591ee0b67f0d8a26aacbf5b77f8e0bc6213728c5140546040f0ee37f54",
-            ),
-        ] {
-            let mut shell = std::process::Command::new("/bin/sh");
-            let script = format!("{MAC}\nkb_mac {key}");
-            shell.args(["-c", &script]).env("LC_ALL", "C").stdin(Stdio::piped()).stdout(Stdio::piped());
-            let mut child = shell.spawn().unwrap();
-            child.stdin.take().unwrap().write_all(message.as_bytes()).unwrap();
-            assert_eq!(String::from_utf8(child.wait_with_output().unwrap().stdout).unwrap().trim(), wanted);
-        }
-    }
-}
+mod tests;

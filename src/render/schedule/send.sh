@@ -3,10 +3,10 @@
 : >> "$kb_folder/sent"
 for kb_name in $(kb_archives); do
   if grep -qxF "$kb_name" "$kb_folder/sent"; then continue; fi
-  if kb_upload "$kb_folder/$kb_name" "$kb_name"; then
+  if kb_why=$(kb_upload "$kb_folder/$kb_name" "$kb_name" 2>&1); then
     printf '%s\n' "$kb_name" >> "$kb_folder/sent"
   else
-    kb_failed "$kb_name is stored on this node, but could not be uploaded to $kb_s3_endpoint: $(kb_words)"
+    kb_failed "$kb_name is stored on this node, but could not be uploaded to $kb_s3_endpoint: $kb_why"
     break
   fi
 done

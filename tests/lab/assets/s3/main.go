@@ -1,16 +1,21 @@
 // An S3 server for tests: it keeps what is put by who signs with the one key, each object as a file.
 //
-// Signatures are checked by the code of MinIO, as the module below has it.
+// Signatures are checked by the code of MinIO, as the module below has it. Like AWS with object lock, it needs a correct
+// Content-MD5. The bucket "elsewhere" is in another region.
 package main
 
 import (
+	"crypto/md5"
 	"crypto/sha256"
+	"encoding/base64"
 	"encoding/hex"
+	"errors"
 	"io"
 	"log"
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/rclone/gofakes3/signature"
 )
@@ -22,6 +27,10 @@ func main() {
 	folder := os.Args[2]
 	signature.StoreKeys(map[string]string{os.Args[3]: os.Args[4]})
 	log.Fatal(http.ListenAndServe(os.Args[1], http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/elsewhere/") {
+			http.Error(w, "PermanentRedirect", http.StatusMovedPermanently)
+			return
+		}
 		if code := signature.V4SignVerify(r); code != signature.ErrNone {
 			log.Printf("%s %s: not let in", r.Method, r.URL.Path)
 			http.Error(w, "SignatureDoesNotMatch", http.StatusForbidden)
@@ -41,6 +50,9 @@ func main() {
 
 // put writes the body, if it is what was signed.
 func put(r *http.Request, path string) error {
+	if r.Header.Get("Content-MD5") == "" {
+		return errors.New("InvalidRequest: a bucket with object lock needs Content-MD5")
+	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
@@ -49,8 +61,8 @@ func put(r *http.Request, path string) error {
 		return err
 	}
 	defer os.Remove(draft.Name())
-	digest := sha256.New()
-	if _, err := io.Copy(io.MultiWriter(draft, digest), r.Body); err != nil {
+	digest, checksum := sha256.New(), md5.New()
+	if _, err := io.Copy(io.MultiWriter(draft, digest, checksum), r.Body); err != nil {
 		return err
 	}
 	if err := draft.Close(); err != nil {
@@ -58,6 +70,9 @@ func put(r *http.Request, path string) error {
 	}
 	if hex.EncodeToString(digest.Sum(nil)) != r.Header.Get("X-Amz-Content-Sha256") {
 		return os.ErrInvalid
+	}
+	if base64.StdEncoding.EncodeToString(checksum.Sum(nil)) != r.Header.Get("Content-MD5") {
+		return errors.New("BadDigest")
 	}
 	return os.Rename(draft.Name(), path)
 }

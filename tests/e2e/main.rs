@@ -32,6 +32,7 @@ mod resolvers;
 mod restore;
 mod rotate_ca;
 mod runtime;
+mod s3;
 mod schedule;
 mod secrets;
 mod secrets_at_rest;

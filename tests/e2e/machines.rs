@@ -21,6 +21,7 @@ const BOOT_ID: &str = "cat /proc/sys/kernel/random/boot_id";
 #[test]
 fn kernel_settings_survive_a_power_failure() {
     let lab = Lab::up("machine", Shape { vms: vec!["cp1"], variants: vec![("cp1", "swap-fstab")], ..Shape::of(1, 0) });
+    lab.allow_old_signatures("cp1");
     let inventory = lab.inventory().display().to_string();
     let swaps = || lab.ssh("cp1", "tail -n +2 /proc/swaps").success();
     assert_ne!(swaps(), "");
@@ -45,6 +46,7 @@ fn kernel_settings_survive_a_power_failure() {
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn a_worker_survives_power_failures() {
     let lab = Lab::up("machine-worker", Shape { vms: vec!["w1"], ..Shape::of(1, 1) });
+    lab.allow_old_signatures("w1");
     assert_eq!(lab.ssh("w1", "stat -fc %T /sys/fs/cgroup").success(), "cgroup2fs");
     faults_work(&lab);
     // The brackets keep pgrep from finding this shell.
@@ -65,6 +67,7 @@ fn a_worker_survives_power_failures() {
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn a_control_plane_survives_power_failures() {
     let lab = Lab::up("machine-control-plane", Shape { vms: vec!["cp1"], ..Shape::of(1, 1) });
+    lab.allow_old_signatures("cp1");
     let stores = "[ -e /var/lib/etcd/member/wal/0.tmp ]";
     lose_power(&lab, Running::up(&lab, &[]), ("cp1", "kubernetes.init"), stores);
     finish(&lab, "up", &[]);
@@ -126,6 +129,7 @@ fn ubuntu_with_rust_tools_joins() {
 fn routes_survive_networkd_and_reset_waits_for_dpkg() {
     let shape = Shape { vms: vec!["w1"], variants: vec![("w1", "apt-lock")], ..Shape::of(1, 1) };
     let lab = Lab::up("machine-routed", shape);
+    lab.allow_old_signatures("w1");
     let mut inventory: toml_edit::DocumentMut =
         fs::read_to_string(lab.inventory()).expect("an inventory").parse().expect("TOML");
     inventory["network"]["kind"] = toml_edit::value("routed");

@@ -43,3 +43,8 @@ rm "$root/older.deb"
 publish updates
 umount "$root/proc"
 echo 'deb [trusted=yes] http://10.77.0.3/updates ./' > "$root/etc/apt/sources.list.d/updates.list"
+
+# Ubuntu's apt verifies with gpgv, which accepts the version 3 signatures of Kubernetes 1.30 and 1.31.
+mkdir -p "$root/etc/crypto-policies/back-ends"
+sed 's/^signature.v3 .*/signature.v3 = "always"/' "$root/usr/share/apt/default-sequoia.config" \
+  > "$root/etc/crypto-policies/back-ends/apt-sequoia.config"

@@ -1,13 +1,12 @@
 //! Creates kubeconfigs for people from a control plane's `admin.conf`.
 
 mod merge;
-mod yaml;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use serde_json::{Value, json};
 
 use super::AdminConf;
-use crate::model::secret::Secret;
+use crate::{model::secret::Secret, render::yaml};
 
 use merge::trusts;
 pub use merge::{MergeError, Merged, merge};
@@ -26,7 +25,7 @@ pub struct Way {
 pub fn kubeconfig(conf: &AdminConf, user: &str, ways: &[Way], current: &str) -> Secret<String> {
     let clusters: Vec<Value> = ways.iter().map(|way| cluster(conf, way)).collect();
     let contexts: Vec<Value> = ways.iter().map(|way| context(&way.name, user)).collect();
-    Secret::new(yaml::document(&json!({
+    Secret::new(yaml::indented(&json!({
         "apiVersion": "v1",
         "kind": "Config",
         "preferences": {},

@@ -20,7 +20,7 @@ use crate::model::facts::ClusterIdentity;
 use crate::model::live::{Live, LiveNode, ObjectRef, PodSeen, Rollout};
 use crate::model::manifest::{LiveSets, SET};
 use crate::model::name::NodeName;
-use crate::render::kubeadm::TOKEN_DESCRIPTION;
+use crate::render::{kubeadm::TOKEN_DESCRIPTION, yaml};
 
 /// The namespace of Kubernetes' own components.
 pub const SYSTEM: &str = "kube-system";
@@ -265,7 +265,7 @@ async fn object_value(client: &Client, object: &ObjectRef) -> Result<Option<Valu
 fn document<T: DeserializeOwned>(data: Option<BTreeMap<String, String>>, key: &str) -> Result<Option<T>, KubeError> {
     let Some(data) = data else { return Ok(None) };
     let text = data.get(key).map_or("", String::as_str);
-    serde_yaml_ng::from_str(text).map(Some).map_err(|error| broken(&format!("read {key}"), &error))
+    yaml::read(text).map(Some).map_err(|error| broken(&format!("read {key}"), &error))
 }
 
 fn broken(what: &str, error: &dyn std::error::Error) -> KubeError {

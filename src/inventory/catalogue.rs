@@ -195,7 +195,7 @@ impl Offer {
             name: self.name.parse().expect("the name of a folder in the catalogue"),
             version: self.version.clone(),
             kubernetes: self.kubernetes,
-            files: files.map(|(path, yaml)| (path, filled(yaml, values))).collect(),
+            files: files.map(|(path, yaml)| (path, filled(&yaml, values))).collect(),
             downloads: self.downloads.clone(),
             ports: self.ports.clone(),
             addresses: ranges.filter_map(|range| range.as_str()?.parse().ok()).collect(),
@@ -208,14 +208,17 @@ fn placeholder(name: &str) -> String {
     format!("${{{name}}}")
 }
 
-/// Replaces `${NAME}` by values as JSON, which is also YAML. Text gets no quotes, so that the file can add to it.
-fn filled(mut yaml: String, values: &BTreeMap<&str, Json>) -> String {
-    for (name, value) in values {
+/// Replaces `${NAME}` by values as JSON, which is also YAML. The file has the quotes around text, so that it can add to it.
+fn filled(yaml: &str, values: &BTreeMap<&str, Json>) -> String {
+    let fill = |part: &str| {
+        let known = part.split_once('}').and_then(|(name, rest)| Some((values.get(name)?, rest)));
+        let Some((value, rest)) = known else { return format!("${{{part}") };
         let json = value.to_string();
         let bare = json.strip_prefix('"').and_then(|json| json.strip_suffix('"')).unwrap_or(&json);
-        yaml = yaml.replace(&placeholder(name), bare);
-    }
-    yaml
+        format!("{bare}{rest}")
+    };
+    let mut parts = yaml.split("${");
+    parts.next().map(str::to_owned).into_iter().chain(parts.map(fill)).collect()
 }
 
 #[cfg(test)]
@@ -276,8 +279,23 @@ mod tests {
     #[test]
     fn values_are_put_into_the_yaml() {
         let values = [("path", json!("/a \"b\"")), ("list", json!(["x"])), ("on", json!(true))].into();
-        let yaml = "a: \"${path}/c\"\nb: ${list}\nc: \"${on}\"\nd: ${PATH}\n".to_owned();
+        let yaml = "a: \"${path}/c\"\nb: ${list}\nc: \"${on}\"\nd: ${PATH}\n";
         assert_eq!(filled(yaml, &values), "a: \"/a \\\"b\\\"/c\"\nb: [\"x\"]\nc: \"true\"\nd: ${PATH}\n");
+    }
+
+    #[test]
+    fn values_stay_text() {
+        let values = [("a", json!("${b}")), ("b", json!("on"))].into();
+        assert_eq!(filled("- \"${a}\"\n- \"${b}\"\n", &values), "- \"${b}\"\n- \"on\"\n");
+        for offer in all() {
+            let files = Files::iter().filter(|path| path.starts_with(&format!("{}/", offer.name)));
+            let yaml: String = files.filter(|path| path.ends_with(".yaml")).map(|path| text(&path)).collect();
+            for (name, _) in offer.settings.iter().filter(|(_, setting)| !matches!(setting.kind, Kind::Addresses)) {
+                for (before, _) in yaml.lines().filter_map(|line| line.split_once(&placeholder(name))) {
+                    assert_eq!(before.matches('"').count() % 2, 1, "{}: {name} needs quotes", offer.name);
+                }
+            }
+        }
     }
 
     #[test]

@@ -47,7 +47,7 @@ pub fn judge(context: &Context<'_>) -> Verdict {
     let Some(cluster) = &live.kubelet_config else { return Verdict::Satisfied };
     let (mut diff, mut puts) = (Vec::new(), Vec::new());
     let mut wanted = config::merged(cluster, &config::kubelet(context.spec));
-    let found = context.seen.text(CONFIG).and_then(|text| serde_yaml_ng::from_str::<Value>(&text).ok());
+    let found = context.seen.text(CONFIG).and_then(|text| render::yaml::read::<Value>(&text).ok());
     for key in NODES_OWN {
         if let Some(own) = found.as_ref().and_then(|found| found.get(key)) {
             wanted[key] = own.clone();
@@ -136,7 +136,7 @@ mod tests {
             "cgroupDriver": "systemd", "rotateCertificates": true, "clusterDNS": ["10.96.0.10"], "syncFrequency": "0s",
             "authentication": {"anonymous": {"enabled": false}}, "authorization": {"mode": "Webhook"},
         });
-        world.file(CONFIG, &serde_yaml_ng::to_string(&config).unwrap());
+        world.file(CONFIG, &render::document(&config));
         world.file(FLAGS, ENV);
         world.live_mut().kubelet_config = Some(config);
         world

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::HEADER;
+use super::{HEADER, document};
 use crate::model::cluster::{ClusterSpec, NodeSpec};
 
 /// The file's path.
@@ -12,7 +12,7 @@ pub const PATH: &str = "/etc/crictl.yaml";
 pub fn config(spec: &ClusterSpec, node: &NodeSpec) -> String {
     let socket = spec.runtime_of(node).cri_socket();
     let config = json!({"runtime-endpoint": socket, "image-endpoint": socket, "timeout": 10});
-    format!("{HEADER}{}", serde_yaml_ng::to_string(&config).expect("JSON is YAML"))
+    format!("{HEADER}{}", document(&config))
 }
 
 #[cfg(test)]

@@ -27,13 +27,13 @@ pub mod security;
 pub mod snapshot;
 pub mod static_pods;
 pub mod taints;
+pub mod yaml;
 
 mod authentication;
 mod authorization;
 mod merge;
 #[cfg(test)]
 mod sample;
-mod yaml;
 
 pub use yaml::{document, documents};
 

@@ -5,8 +5,8 @@ use std::iter;
 use base64::{Engine, prelude::BASE64_STANDARD};
 use serde_json::{Value, json};
 
-use super::{AdminConf, Way, cluster, context, credentials, yaml};
-use crate::{model::secret::Secret, pki};
+use super::{AdminConf, Way, cluster, context, credentials};
+use crate::{model::secret::Secret, pki, render::yaml};
 
 /// A kubeconfig with the cluster in it.
 #[derive(Debug)]
@@ -36,7 +36,7 @@ pub enum MergeError {
 /// See [`MergeError`].
 pub fn merge(theirs: &str, others: &[&str], conf: &AdminConf, way: &Way, switch: bool) -> Result<Merged, MergeError> {
     let name = way.name.as_str();
-    let mut config: Value = serde_yaml_ng::from_str(theirs).map_err(|_| MergeError::Invalid)?;
+    let mut config: Value = yaml::read(theirs).map_err(|_| MergeError::Invalid)?;
     if config.is_null() {
         config = json!({ "apiVersion": "v1", "kind": "Config" });
     }
@@ -68,7 +68,7 @@ pub fn merge(theirs: &str, others: &[&str], conf: &AdminConf, way: &Way, switch:
     if becomes_current {
         config["current-context"] = json!(name);
     }
-    Ok(Merged { text: Secret::new(yaml::document(&config)), is_new, is_current })
+    Ok(Merged { text: Secret::new(yaml::indented(&config)), is_new, is_current })
 }
 
 /// Whether a cluster's entry trusts one of these CAs. During a CA rotation, the cluster has two.

@@ -18,6 +18,7 @@ use crate::api::rotation::{
 use crate::api::{KubeError, SYSTEM, trusting};
 use crate::model::rotation::{Trusting, Workload};
 use crate::pki::trusts_the_same;
+use crate::render::yaml;
 
 /// Time between two checks.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -99,10 +100,10 @@ async fn cluster_info(client: Client, kubernetes: &str) -> Result<(), KubeError>
         |cause: &str| KubeError::Broken { what: format!("read ConfigMap {CLUSTER_INFO}"), cause: cause.to_owned() };
     let there = map(&client, PUBLIC, CLUSTER_INFO).await?.and_then(|map| map.data?.remove(CLUSTER_INFO_KEY));
     let text = there.ok_or_else(|| broken("it has no kubeconfig"))?;
-    let mut config: Value = serde_yaml_ng::from_str(&text).map_err(|_| broken("its kubeconfig is invalid"))?;
+    let mut config: Value = yaml::read(&text).map_err(|_| broken("its kubeconfig is invalid"))?;
     let cluster = config.pointer_mut("/clusters/0/cluster").ok_or_else(|| broken("its kubeconfig has no cluster"))?;
     cluster["certificate-authority-data"] = json!(BASE64_STANDARD.encode(kubernetes));
-    let text = serde_yaml_ng::to_string(&config).expect("what was read as YAML can be written");
+    let text = yaml::document(&config);
     patch(client, PUBLIC, CLUSTER_INFO, &json!({"data": {CLUSTER_INFO_KEY: text}})).await
 }
 

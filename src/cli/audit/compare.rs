@@ -17,6 +17,7 @@ use crate::{
             Component::{self, ApiServer, Etcd},
             flags,
         },
+        yaml,
     },
     ui::{AuditOutcome, AuditRow},
 };
@@ -242,7 +243,7 @@ fn flag(text: &str, name: &str) -> Option<String> {
 /// The value of a field in a YAML document. Lists and tables are written as in flags: `a,b` and `a=1,b=2`.
 fn field(text: &str, pointer: &str) -> Option<String> {
     let text_of = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    match serde_yaml_ng::from_str::<Value>(text).ok()?.pointer(pointer)? {
+    match yaml::read::<Value>(text).ok()?.pointer(pointer)? {
         Value::Null => None,
         Value::Array(list) => Some(list.iter().map(text_of).collect::<Vec<_>>().join(",")),
         Value::Object(map) => {

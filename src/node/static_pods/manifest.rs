@@ -11,6 +11,7 @@ use crate::{
     render::{
         images,
         static_pods::{Component, flags_with, volumes},
+        yaml,
     },
     step::{Context, diff},
 };
@@ -20,7 +21,9 @@ pub struct Manifest(Value);
 
 impl Manifest {
     pub fn read(text: &str) -> Result<Self, String> {
-        let mut manifest = Self(serde_yaml_ng::from_str(text).map_err(|error| error.to_string())?);
+        let mut manifest = Self(yaml::read(text).map_err(|error| error.to_string())?);
+        // When it's written again, `<<` would be an ordinary key.
+        manifest.0.apply_merge().map_err(|error| error.to_string())?;
         match manifest.container().and_then(|container| container.get("command")) {
             Some(Value::Sequence(_)) => Ok(manifest),
             _ => Err("spec.containers[0].command isn't a list".to_owned()),
@@ -104,7 +107,7 @@ impl Manifest {
     }
 
     pub fn text(&self) -> String {
-        serde_yaml_ng::to_string(&self.0).expect("what was read as YAML can be written")
+        yaml::document(&self.0)
     }
 }
 
@@ -124,4 +127,19 @@ fn put(owner: &mut Mapping, list: &str, element: &Json) -> bool {
 /// An image without its tag, which is what follows the last colon, unless that is a registry's port.
 fn untagged(image: &str) -> &str {
     image.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).map_or(image, |(name, _)| name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rewriting_keeps_the_meaning_of_values() {
+        let text = "spec:\n  <<: {hostNetwork: yes}\n  containers:\n  - command: [etcd]\n    env: [{name: A, value: \"on\"}]\n  \
+                    volumes: [{secret: {defaultMode: 0644}}]\n";
+        let written = Manifest::read(text).unwrap().text();
+        for line in ["\n  hostNetwork: true\n", " value: 'on'\n", " defaultMode: 420\n"] {
+            assert!(written.contains(line), "{line} in {written}");
+        }
+    }
 }

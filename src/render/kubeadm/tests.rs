@@ -76,3 +76,11 @@ fn single_node_runs_pods() {
     spec.nodes.truncate(1);
     assert!(init(&spec, &spec.nodes[0], PLAIN).contains("taints: []"));
 }
+
+#[test]
+fn a_taint_with_the_value_on_stays_text() {
+    let mut spec = sample::cluster();
+    spec.nodes[4].taints = vec!["spot=on:PreferNoSchedule".parse().unwrap()];
+    let text = join(&spec, &spec.nodes[4], PLAIN);
+    assert!(text.contains("    value: 'on'\n"), "{text}");
+}

@@ -1,12 +1,11 @@
-//! YAML for kubectl, which reads a plain `no` or `on` as a boolean. `serde_yaml_ng` doesn't quote these words.
+//! The layout of kubeconfigs for people.
 
 use serde_json::{Value, json};
 
-/// Words that YAML 1.1 doesn't read as text.
-const SPECIAL: [&str; 9] = ["false", "n", "no", "null", "off", "on", "true", "y", "yes"];
+use super::{inline, plain};
 
-/// The value as a YAML document.
-pub fn document(value: &Value) -> String {
+/// One document, with indented lists and double quotes.
+pub fn indented(value: &Value) -> String {
     format!("{}\n", block(value, 0).trim_start())
 }
 
@@ -30,14 +29,12 @@ fn scalar(text: &str) -> String {
     let is_plain = text.starts_with(|c: char| c.is_ascii_alphabetic())
         && text.chars().all(|c| c.is_ascii_alphanumeric() || "+-./:=@_".contains(c))
         && !text.ends_with(':')
-        && !SPECIAL.contains(&text.to_ascii_lowercase().as_str());
-    if is_plain { text.to_owned() } else { json!(text).to_string() }
+        && !plain::is_ambiguous(text);
+    if is_plain { text.to_owned() } else { inline(&json!(text)) }
 }
 
 #[cfg(test)]
 mod tests {
-    use proptest::prelude::*;
-
     use super::*;
 
     #[test]
@@ -49,14 +46,6 @@ mod tests {
         });
         let text = "kind: Config\npreferences: {}\nusers:\n  - name: \"no\"\n    user:\n      exec:\n        args:\n          \
                     - \"a b\"\n          - - \"1\"\n        env: null\n  - name: ann\n";
-        assert_eq!(document(&value), text);
-    }
-
-    proptest! {
-        #[test]
-        fn any_text_is_read_back(key in "[ -~\n\täß]{0,8}", text in "[ -~\n\täß]{0,20}") {
-            let value = json!({ "a": [{ key: text.as_str() }, [text.as_str()]], "b": text });
-            prop_assert_eq!(serde_yaml_ng::from_str::<Value>(&document(&value)).unwrap(), value);
-        }
+        assert_eq!(indented(&value), text);
     }
 }

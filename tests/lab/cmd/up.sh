@@ -5,6 +5,7 @@
 . "$LAB_DIR/lib/host.sh"
 . "$LAB_DIR/node/lab.sh"
 . "$LAB_DIR/node/write.sh"
+. "$LAB_DIR/node/balancer.sh"
 . "$LAB_DIR/node/down.sh"
 . "$LAB_DIR/node/save.sh"
 . "$LAB_DIR/node/variants.sh"
@@ -23,6 +24,8 @@ Boots the nodes cp1… and w1…, and waits for SSH. If the lab's assets don't e
                         =ubuntu an imitation of Ubuntu 24.04
   --subnets N           1, or 2 to put every second node into a second, routed subnet (default 1)
   --strict-sources      drop packets that don't have the sending node's source address, as clouds do
+  --dual-stack          give each node an IPv6 address, too: 10.77.0.11 gets fd00:77:1::11; not for VMs
+  --load-balancer       run HAProxy at api.lab.test:6443 for the API servers
   --disk SIZE           size of each node's disk (default 20G); only used blocks take up space
   --restore NAME        boot from disks that `lab save NAME` saved, with the nodes of that lab
   --kubernetes VERSION  version in the inventory (default 1.30.3)
@@ -33,7 +36,7 @@ HELP
   summarize_variants
 }
 
-control_planes=3 workers=2 subnets=1 strict=0 disk=20G restore='' kubernetes=1.30.3 owner='' variants=()
+control_planes=3 workers=2 subnets=1 strict=0 dual_stack=0 balancer=0 disk=20G restore='' kubernetes=1.30.3 owner='' variants=()
 declare -A vms=()
 parse_id "$@"
 set -- "${ARGS[@]}"
@@ -43,6 +46,8 @@ while [ $# -gt 0 ]; do
   case $1 in *=*) option=${1%%=*} rest=${1#*=}; shift; set -- "$option" "$rest" "$@" ;; esac
   case $1 in
     --strict-sources) strict=1; shift; continue ;;
+    --dual-stack) dual_stack=1; shift; continue ;;
+    --load-balancer) balancer=1; shift; continue ;;
     --control-planes) control_planes=$(value "$@"); number "$1" "$control_planes" ;;
     --workers) workers=$(value "$@"); number "$1" "$workers" ;;
     --subnets) subnets=$(value "$@") ;;
@@ -66,6 +71,7 @@ done
 [[ $subnets =~ ^[12]$ ]] || usage_error "--subnets is 1 or 2, not \`$subnets\`"
 [[ $disk =~ ^[0-9]+[MG]$ ]] || usage_error "--disk is a size like 20G, not \`$disk\`"
 [[ -z $owner || $owner =~ ^[0-9]+$ ]] || usage_error "--owner is a process ID, not \`$owner\`"
+((dual_stack == 0 || ${#vms[@]} == 0)) || usage_error "--dual-stack doesn't work with --vm"
 ((control_planes + workers > 0)) || usage_error "a lab needs at least one node"
 # Control planes have the addresses .11 to .20, workers .21 and up.
 ((control_planes <= 9)) || usage_error "at most 9 control planes"
@@ -79,9 +85,11 @@ need_root
 if [ -n "$restore" ]; then
   ((${#variants[@]} + ${#vms[@]} == 0)) || usage_error "--variant and --vm don't work with --restore: saved nodes stay what they are"
   need_save "$restore"
+  read -r subnets strict dual_stack balancer < "$(save_folder "$restore")/shape"
   while read -r node vm; do vms[$node]=$vm; done < <(awk 'NF > 5 { print $1, $6 }' "$(save_folder "$restore")/nodes")
 fi
 HOST_TOOLS="$HOST_TOOLS nft:nftables"
+if [ "$balancer" = 1 ]; then HOST_TOOLS="$HOST_TOOLS haproxy:haproxy"; fi
 # Only what this cluster needs. The lab also serves other releases of Kubernetes that exist.
 assets=(tls root www images "release-${kubernetes%.*}")
 if [ ${#vms[@]} -gt 0 ]; then
@@ -120,11 +128,10 @@ if [ -n "$owner" ]; then process_identity "$owner" > "$STATE/owner" || die "--ow
 
 if [ -n "$restore" ]; then
   cp "$(save_folder "$restore")"/{nodes,shape} "$STATE/"
-  read -r subnets strict < "$STATE/shape"
   restore_disks "$restore"
 else
   write_nodes > "$STATE/nodes"
-  echo "$subnets $strict" > "$STATE/shape"
+  echo "$subnets $strict $dual_stack $balancer" > "$STATE/shape"
   write_variants "${variants[@]}"
 fi
 asset root > "$STATE/root"
@@ -133,8 +140,9 @@ write_keys
 write_ssh_config
 echo nameserver 10.77.0.1 > "$STATE/resolv.conf"
 write_inventory
-network_make "$subnets" "$strict"
+network_make "$subnets" "$strict" "$dual_stack"
 services_start
+if [ "$balancer" = 1 ]; then balancer_start; fi
 for node in $(node_names); do
   [ -n "$restore" ] || disk_make "$node" "$disk"
   boot "$node"

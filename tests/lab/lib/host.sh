@@ -7,7 +7,7 @@ HOST_TOOLS="debootstrap:debootstrap systemd-nspawn:systemd-container nginx:nginx
   mkfs.ext4:e2fsprogs losetup:mount conntrack:conntrack ipset:ipset iptables:iptables socat:socat jq:jq python3:python3
   gcc:gcc /usr/include/stdio.h:libc6-dev curl:curl ip:iproute2 ssh:openssh-client unshare:util-linux gpg1:gnupg1"
 # Their packages would start these services. The lab runs its own instances in its own network.
-HOST_SERVICES="nginx:nginx-light docker-registry:docker-registry"
+HOST_SERVICES="haproxy:haproxy nginx:nginx-light docker-registry:docker-registry"
 
 # need_host_tools: installs missing programs with a single apt call.
 need_host_tools() {

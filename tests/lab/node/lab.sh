@@ -63,6 +63,7 @@ lab_exists() {
 node_names() { cut -d' ' -f1 "$STATE/nodes"; }
 node_field() { awk -v n="$1" -v f="$2" '$1 == n { print $f; found = 1 } END { exit !found }' "$STATE/nodes"; }
 node_address() { node_field "$1" 2; }
+node_address6() { node_address "$1" | awk -F . '{ print "fd00:77:" $3 + 1 "::" $4 }'; }
 is_vm() { [ -n "$(node_field "$1" 6)" ]; }
 
 need_node() {

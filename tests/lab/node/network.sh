@@ -1,12 +1,13 @@
 # shellcheck shell=bash
 # The isolated network: a namespace with one bridge per subnet and no link to the outside. It contains the services and the
 # program under test. Each container has its own namespace, connected with a veth pair. Each VM has a tap device.
-#   10.77.0.1 name server and gateway, .2 registry, .3 packages; nodes .11… and .21…
+#   10.77.0.1 name server and gateway, .2 registry, .3 packages, .4 load balancer; nodes .11… and .21…
 #   with --subnets 2, every second node is in 10.77.1.0/24, and the lab routes between the two.
+#   with --dual-stack, 10.77.0.N also has fd00:77:1::N, and 10.77.1.N fd00:77:2::N. The services have only IPv4.
 
-# network_make SUBNETS STRICT
+# network_make SUBNETS STRICT DUAL_STACK
 network_make() {
-  local subnets=$1 strict=$2 i bridge
+  local subnets=$1 strict=$2 dual_stack=$3 i bridge
   ip netns add "$NETNS"
   in_lab ip link set lo up
   for ((i = 0; i < subnets; i++)); do
@@ -14,12 +15,13 @@ network_make() {
     in_lab ip link add "$bridge" type bridge
     in_lab ip link set "$bridge" up
     in_lab ip addr add "10.77.$i.1/24" dev "$bridge"
+    if [ "$dual_stack" = 1 ]; then in_lab ip addr add "fd00:77:$((i + 1))::1/64" dev "$bridge" nodad; fi
   done
   in_lab ip addr add 10.77.0.2/24 dev "$ID-br0"
   in_lab ip addr add 10.77.0.3/24 dev "$ID-br0"
-  if [ "$subnets" -gt 1 ]; then in_lab sysctl -qw net.ipv4.ip_forward=1; fi
+  if [ "$subnets" -gt 1 ]; then in_lab sysctl -qw net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1; fi
   # Bridged packets must not pass the lab's own IP rules. Broken links are cut on the bridge itself.
-  in_lab sysctl -qw net.bridge.bridge-nf-call-iptables=0 2> /dev/null || true
+  in_lab sysctl -qw net.bridge.bridge-nf-call-iptables=0 net.bridge.bridge-nf-call-ip6tables=0 2> /dev/null || true
   in_lab nft -f - <<< "
     table bridge faults {
       chain forward { type filter hook forward priority 0; }
@@ -27,8 +29,9 @@ network_make() {
       chain output { type filter hook output priority 0; }
     }
     table bridge sources { chain prerouting { type filter hook prerouting priority -300; }; }
-    table ip faults { chain forward { type filter hook forward priority 0; }; }"
+    table inet faults { chain forward { type filter hook forward priority 0; }; }"
   if [ "$strict" = 1 ]; then touch "$STATE/strict-sources"; fi
+  if [ "$dual_stack" = 1 ]; then touch "$STATE/dual-stack"; fi
 }
 
 # node_mac NODE: always the same, or other nodes couldn't reach it for half a minute after a reboot.
@@ -54,10 +57,15 @@ network_attach() {
     ip -n "$ns" link set lo up
     ip -n "$ns" link set eth0 up
     ip -n "$ns" route add default via "10.77.$subnet.1"
+    if [ -f "$STATE/dual-stack" ]; then
+      ip -n "$ns" addr add "$(node_address6 "$node")/64" dev eth0 nodad
+      ip -n "$ns" -6 route add default via "fd00:77:$((subnet + 1))::1"
+    fi
   fi
   # Drop packets with unexpected source addresses, as clouds do (such as those of pods without a tunnel).
   if [ -f "$STATE/strict-sources" ]; then
     in_lab nft "add rule bridge sources prerouting iifname $link ether type ip ip saddr != { $address, 0.0.0.0 } drop"
+    in_lab nft "add rule bridge sources prerouting iifname $link ether type ip6 ip6 saddr != { $(node_address6 "$node"), fe80::/10, :: } drop"
   fi
   if [ -f "$STATE/node/$node/cut" ]; then network_cut "$node"; fi
 }
@@ -79,17 +87,20 @@ network_heal() {
   in_lab ip link set "$ID-$1" master "$ID-br$(node_field "$1" 5)"
   network_heal_lab "$1"
   remove_rules bridge faults forward "\"$ID-$1\""
-  remove_rules ip faults forward "$(node_address "$1" | sed 's/\./\\./g')"
+  remove_rules inet faults forward "$(node_address "$1" | sed 's/\./\\./g')|$(node_address6 "$1") "
 }
 
 # The lab itself: the program under test, and the services.
 LAB_ADDRESSES='{ 10.77.0.1, 10.77.0.2, 10.77.0.3, 10.77.1.1 }'
+LAB_ADDRESSES6='{ fd00:77:1::1, fd00:77:2::1 }'
 
 network_cut_lab() {
   network_heal_lab "$1"
   in_lab nft -f - << RULES
     add rule bridge faults input iifname $ID-$1 ether type ip ip daddr $LAB_ADDRESSES drop
     add rule bridge faults output oifname $ID-$1 ether type ip ip saddr $LAB_ADDRESSES drop
+    add rule bridge faults input iifname $ID-$1 ether type ip6 ip6 daddr $LAB_ADDRESSES6 meta l4proto tcp drop
+    add rule bridge faults output oifname $ID-$1 ether type ip6 ip6 saddr $LAB_ADDRESSES6 meta l4proto tcp drop
 RULES
 }
 network_heal_lab() {
@@ -105,15 +116,19 @@ network_cut_pair() {
   in_lab nft -f - << RULES
     add rule bridge faults forward iifname $a oifname $b drop
     add rule bridge faults forward iifname $b oifname $a drop
-    add rule ip faults forward ip saddr $x ip daddr $y drop
-    add rule ip faults forward ip saddr $y ip daddr $x drop
+    add rule inet faults forward ip saddr $x ip daddr $y drop
+    add rule inet faults forward ip saddr $y ip daddr $x drop
+    add rule inet faults forward ip6 saddr $(node_address6 "$1") ip6 daddr $(node_address6 "$2") drop
+    add rule inet faults forward ip6 saddr $(node_address6 "$2") ip6 daddr $(node_address6 "$1") drop
 RULES
 }
 network_heal_pair() {
   local x y
   x=$(node_address "$1" | sed 's/\./\\./g') y=$(node_address "$2" | sed 's/\./\\./g')
   remove_rules bridge faults forward "\"$ID-$1\" .*\"$ID-$2\"|\"$ID-$2\" .*\"$ID-$1\""
-  remove_rules ip faults forward "$x ip daddr $y |$y ip daddr $x "
+  remove_rules inet faults forward "$x ip daddr $y |$y ip daddr $x "
+  x=$(node_address6 "$1") y=$(node_address6 "$2")
+  remove_rules inet faults forward "$x ip6 daddr $y |$y ip6 daddr $x "
 }
 
 # remove_rules FAMILY TABLE CHAIN PATTERN

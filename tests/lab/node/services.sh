@@ -46,7 +46,7 @@ Y
   service nginx "${merged[@]}" "$packages" "$dir/packages" nginx -e "$dir/nginx.err" -c "$dir/nginx.conf"
   # All other names don't exist. This gives an immediate response instead of a timeout.
   service dns dnsmasq --keep-in-foreground --conf-file=/dev/null --user=root --no-hosts --no-resolv --pid-file= \
-    --bind-interfaces --listen-address=10.77.0.1 --local=/#/ \
+    --bind-interfaces --listen-address=10.77.0.1 --local=/#/ --host-record=api.lab.test,10.77.0.4 \
     --address=/registry.k8s.io/docker.io/registry-1.docker.io/auth.docker.io/quay.io/ghcr.io/10.77.0.2 \
     --address=/pkgs.k8s.io/download.docker.com/10.77.0.3
   local start=$SECONDS

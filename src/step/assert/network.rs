@@ -7,7 +7,7 @@ use crate::model::{
     cluster::{API_SERVER_PORT, EndpointKind, KUBELET_PORT, NetworkKind},
     etcd::EtcdLayout,
     facts::Facts,
-    net::{Cidr, HasFamily},
+    net::{Cidr, Family, HasFamily},
     node::NodeSpec,
     observe::Read,
     plan::Verdict,
@@ -18,7 +18,7 @@ use crate::step::op;
 pub fn node_ip(context: &Context<'_>) -> Verdict {
     let facts = &context.seen.facts;
     match context.node.node_ips.iter().find(|ip| !facts.has_address(ip)) {
-        None => Verdict::Satisfied,
+        None => on_one_link(context),
         Some(missing) => {
             let local = |address: &&str| ["127.", "::1", "fe80:"].iter().any(|start| address.starts_with(start));
             let addresses: Vec<&str> = facts.addresses().filter(|address| !local(address)).collect();
@@ -27,6 +27,20 @@ pub fn node_ip(context: &Context<'_>) -> Verdict {
                 "set `node-ip` to the address that other nodes reach it by",
             )
         }
+    }
+}
+
+/// flannel binds the tunnels of both IP families to one interface.
+fn on_one_link(context: &Context<'_>) -> Verdict {
+    let links = context.node.node_ips.iter().filter_map(|ip| Some((ip, &context.seen.facts.link_with(ip)?.name)));
+    match links.collect::<Vec<_>>()[..] {
+        [(first, one), (second, other)] if one != other && context.spec.network.kind == NetworkKind::Flannel => {
+            op::refused(
+                format!("{first} is on {one} and {second} on {other}, but flannel needs both on one network interface"),
+                "set `node-ip` to two addresses of the same interface",
+            )
+        }
+        _ => Verdict::Satisfied,
     }
 }
 
@@ -48,13 +62,12 @@ pub fn mtu(context: &Context<'_>) -> Verdict {
         (None, Some((mtu, node))) => (format!("{node} has {mtu}"), mtu.min(own.mtu)),
         _ => return Verdict::Satisfied,
     };
+    // IPv6's header is longer than IPv4's.
+    let has_ipv6_tunnel = overhead > 0 && context.spec.pod_cidrs.of(Family::V6).is_some();
+    let fitting = least.saturating_sub(overhead + if has_ipv6_tunnel { 20 } else { 0 });
     op::refused(
         format!("the MTU of {} is {}, but {conflict}", own.name, own.mtu),
-        format!(
-            "change the MTU, or set `mtu = {}` under [network]; {}",
-            least.saturating_sub(overhead),
-            skip_hint("mtu")
-        ),
+        format!("change the MTU, or set `mtu = {fitting}` under [network]; {}", skip_hint("mtu")),
     )
 }
 

@@ -6,6 +6,7 @@ use crate::{
         etcd::EtcdLayout,
         facts::{ClusterIdentity, Disk, Facts, Link, ListeningPort},
         live::Cluster,
+        net::Families,
         observe::{CommandSeen, PackageSeen},
     },
     step::{
@@ -90,6 +91,23 @@ fn missing_resources_are_reported() {
     assert!(refused(Assert::Dns, |facts| facts.os.local_resolver = true).starts_with("/etc/resolv.conf names"));
     let cni = refused(Assert::OtherKubernetes, |facts| facts.kubernetes.cni = vec!["10-calico.conflist".into()]);
     assert_eq!(cni, "/etc/cni/net.d/10-calico.conflist is from another pod network, and pods would use it");
+}
+
+#[test]
+fn flannel_with_ipv6_needs_one_link_and_a_smaller_mtu() {
+    let mut world = suitable();
+    world.spec.pod_cidrs = Families::new(["10.244.0.0/16", "fd00:244::/56"].map(|cidr| cidr.parse().unwrap())).unwrap();
+    world.spec.nodes[1].node_ips = "10.0.0.12,fd00::12".parse().unwrap();
+    world.seen.facts.links = vec![link("eth0", "", "10.0.0.12/24"), link("eth1", "", "fd00::12/64")];
+    let split = reason(verdict(&world, "cp2", Assert::NodeIp));
+    assert!(split.starts_with("10.0.0.12 is on eth0 and fd00::12 on eth1"), "{split}");
+
+    world.seen.facts.links[0].addresses.push("fd00::12/64".into());
+    assert!(matches!(verdict(&world, "cp2", Assert::NodeIp), Verdict::Satisfied));
+    world.seen.facts.links[0].mtu = 1500;
+    world.spec.network.mtu = Some(Mtu::new(1500).unwrap());
+    let mtu = format!("{:?}", verdict(&world, "cp2", Assert::Mtu));
+    assert!(mtu.contains("set `mtu = 1430`"), "{mtu}");
 }
 
 #[test]

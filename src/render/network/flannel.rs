@@ -130,6 +130,18 @@ fn pod(spec: &ClusterSpec) -> Value {
         field_environment("NODE_IP", "status.hostIP"),
     ];
     environment.extend(api_environment(spec));
+    let mut command = vec!["/opt/bin/flanneld"];
+    let mut args = vec!["--ip-masq", "--kube-subnet-mgr"];
+    // By default, flannel uses the interface of the default route, which on many virtual machines is the same NAT network on
+    // every node.
+    if spec.pod_cidrs.is_dual() {
+        // Here it crashes if `--iface` is an IPv6 address, and takes any IPv6 address of the interface unless it's given one
+        // (`LookupExtIface` in `pkg/ipmatch/match.go`).
+        environment.push(field_environment("NODE_IPS", "status.hostIPs"));
+        command = [vec!["/bin/sh", "-ec", include_str!("flannel/dual_stack.sh"), "sh"], command].concat();
+    } else {
+        args.push("--iface=$(NODE_IP)");
+    }
     json!({
         // One container for both files: each one delays the node by more than a second.
         "initContainers": [{
@@ -146,10 +158,8 @@ fn pod(spec: &ClusterSpec) -> Value {
         "containers": [{
             "name": "kube-flannel",
             "image": image(spec),
-            "command": ["/opt/bin/flanneld"],
-            // The interface with the node's address. By default, flannel uses the one of the default route, which on many
-            // virtual machines is the same NAT network on every node.
-            "args": ["--ip-masq", "--kube-subnet-mgr", "--iface=$(NODE_IP)"],
+            "command": command,
+            "args": args,
             "env": environment,
             "resources": {"requests": {"cpu": "100m", "memory": "50Mi"}},
             "securityContext": {"privileged": false, "capabilities": {"add": ["NET_ADMIN", "NET_RAW"]}},
@@ -219,5 +229,19 @@ mod tests {
                 "Backend": {"Type": "vxlan", "MTU": 1450},
             })
         );
+    }
+
+    #[test]
+    fn dual_stack_uses_both_node_ips_in_either_order() {
+        let container = &pod(&sample::dual_stack())["containers"][0];
+        let words = ["command", "args"].into_iter().flat_map(|key| container[key].as_array().unwrap());
+        let words: Vec<String> =
+            words.map(|word| word.as_str().unwrap().replace("/opt/bin/flanneld", "echo")).collect();
+        for ips in ["10.0.0.1,fd00::1", "fd00::1,10.0.0.1"] {
+            let output = std::process::Command::new(&words[0]).args(&words[1..]).env("NODE_IPS", ips).output().unwrap();
+            let mut flags: Vec<&str> = str::from_utf8(&output.stdout).unwrap().split_whitespace().collect();
+            flags.sort_unstable();
+            assert_eq!(flags, ["--iface=10.0.0.1", "--ip-masq", "--kube-subnet-mgr", "--public-ipv6=fd00::1"]);
+        }
     }
 }

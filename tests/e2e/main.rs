@@ -22,6 +22,7 @@ mod jump;
 mod locks;
 mod login;
 mod machines;
+mod networks;
 mod nodes;
 mod old_etcd;
 mod outages;

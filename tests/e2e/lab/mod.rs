@@ -50,6 +50,10 @@ pub struct Shape {
     pub subnets: usize,
     /// The network drops packets that don't have the sending node's own source address.
     pub strict_sources: bool,
+    /// Each node has an IPv6 address, too.
+    pub dual_stack: bool,
+    /// HAProxy forwards `api.lab.test:6443` to the API servers.
+    pub load_balancer: bool,
     /// `(node or "all", variant)`. `lab up --help` lists the variants.
     pub variants: Vec<(&'static str, &'static str)>,
     /// Nodes that are VMs: `w1`, or `w1=ubuntu`. All others are containers.
@@ -65,6 +69,8 @@ impl Default for Shape {
             workers: 2,
             subnets: 1,
             strict_sources: false,
+            dual_stack: false,
+            load_balancer: false,
             variants: Vec::new(),
             vms: Vec::new(),
             restore: None,
@@ -80,9 +86,12 @@ impl Shape {
     fn arguments(&self) -> Vec<String> {
         let mut all = vec![format!("--control-planes={}", self.control_planes), format!("--workers={}", self.workers)];
         all.push(format!("--subnets={}", self.subnets));
-        if self.strict_sources {
-            all.push("--strict-sources".into());
-        }
+        let switches = [
+            ("--strict-sources", self.strict_sources),
+            ("--dual-stack", self.dual_stack),
+            ("--load-balancer", self.load_balancer),
+        ];
+        all.extend(switches.iter().filter(|(_, is_on)| *is_on).map(|(switch, _)| (*switch).to_owned()));
         all.extend(self.variants.iter().map(|(node, variant)| format!("--variant={node}={variant}")));
         all.extend(self.vms.iter().map(|node| format!("--vm={node}")));
         all.extend(self.restore.iter().map(|name| format!("--restore={name}")));

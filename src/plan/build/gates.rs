@@ -85,21 +85,28 @@ impl Order<'_> {
         }
     }
 
-    /// A new image of the pod network is pulled on all nodes before it starts on any. Not while nodes join: they wait
-    /// for the network itself.
+    /// A new image of the pod network is pulled before it starts on any node. While nodes join, some wait for the network
+    /// themselves, so only the others count.
     fn pull_first(&self, plan: &mut Plan) {
-        let pulls =
-            |item: &Item| item.verdict.is_change() && matches!(self.kinds.get(&item.step), Some(StepKind::Images(_)));
-        let joins = self.any(plan, &[Action::KubeadmInit, Action::KubeadmJoin, Action::KubeadmPromote]);
-        if joins || !self.any(plan, &[Action::Network]) || !plan.items().any(|(_, item)| pulls(item)) {
+        if !self.any(plan, &[Action::Network]) {
             return;
         }
-        for item in items(plan) {
-            if pulls(item) {
-                item.opens = Some(Gate::Prepared);
-            } else if self.changes(item, &[Action::Network]) {
-                item.waits.push(Gate::Prepared);
+        let joins = [Action::KubeadmInit, Action::KubeadmJoin, Action::KubeadmPromote];
+        let any_joins = self.any(plan, &joins);
+        // Members and kubelets take their turns after control planes that join.
+        let waits = |item: &Item| {
+            self.changes(item, &joins) || any_joins && self.changes(item, &[Action::EtcdMember, Action::KubeletConfig])
+        };
+        let pulls =
+            |item: &Item| item.verdict.is_change() && matches!(self.kinds.get(&item.step), Some(StepKind::Images(_)));
+        let mut opened = false;
+        for chain in plan.chains.iter_mut().filter(|chain| !chain.items.iter().any(waits)) {
+            for item in chain.items.iter_mut().filter(|item| pulls(item)) {
+                (item.opens, opened) = (Some(Gate::Prepared), true);
             }
+        }
+        for item in items(plan).filter(|item| opened && self.changes(item, &[Action::Network])) {
+            item.waits.push(Gate::Prepared);
         }
     }
 

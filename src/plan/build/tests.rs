@@ -79,7 +79,7 @@ fn all_nodes_pull_a_new_network_before_it_runs() {
     assert_eq!(waits(&["kubernetes.images", "cluster.network"], live()), spec.nodes.len());
     assert_eq!(waits(&["kubernetes.images", "kubernetes.join", "cluster.network"], live()), 0, "joins need it to run");
     let promotes = ["kubernetes.images", "kubernetes.control-plane", "cluster.network"];
-    assert_eq!(waits(&promotes, live()), 0, "it waits for a step after the network");
+    assert_eq!(waits(&promotes, live()), spec.workers().count(), "they wait for a step after the network");
     assert_eq!(waits(&["kubernetes.images"], live()), 0);
     assert_eq!(waits(&["kubernetes.images", "cluster.network"], Cluster::Absent), 0);
 }

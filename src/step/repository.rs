@@ -92,7 +92,10 @@ pub fn judge(repository: &Repository, context: &Context<'_>) -> Verdict {
         return Verdict::Satisfied;
     }
     let what = format!("trust {} only for {}", repository.fingerprint, repository.source);
-    op::change(diff, vec![op::node("apt.repository", what, script(&paths, &new_key, &wanted, &stamp), 600 + apt::LOCK_S)])
+    op::change(
+        diff,
+        vec![op::node("apt.repository", what, script(&paths, &new_key, &wanted, &stamp), 600 + apt::LOCK_S)],
+    )
 }
 
 /// A script that tests whether apt accepts the repository with the key that the step will install. `None` without such a key,

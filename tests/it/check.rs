@@ -81,7 +81,7 @@ fn the_full_inventory_shows_every_key() {
     let mut everything = String::new();
     for line in full.lines() {
         let live = line.strip_prefix("# ").filter(|rest| rest.contains(" = ")).unwrap_or(line);
-        everything.push_str(live);
+        everything.push_str(&live.replace("age1…", crate::blocks::SUBSTITUTED));
         everything.push('\n');
         if let Some(name) = line.strip_prefix('[') {
             table = name.trim_start_matches('[').split(']').next().unwrap_or_default().to_owned();

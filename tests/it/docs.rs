@@ -29,6 +29,9 @@ fn code_blocks_have_known_languages() {
 fn toml_blocks_are_valid() {
     let folder = tempfile::tempdir().unwrap();
     for Block { place, text, .. } in blocks().iter().filter(|block| block.language == "toml") {
+        // A valid recipient in the docs would be copied, and nobody could open those backups.
+        assert!(!text.replace("age1…", "").contains("age1"), "{place}");
+        let text = text.replace("age1…", SUBSTITUTED);
         let table: Table = text.parse().unwrap_or_else(|why| panic!("{place}: {why}"));
         let is_playbook = ["stage", "step", "patch", "skip"].iter().any(|key| table.contains_key(*key));
         let text = if is_playbook || table.contains_key("cluster") && table.contains_key("node") {

@@ -77,7 +77,9 @@ fn no_script_fails_on_a_lock_of_apt() {
         assert!(!fails_on_a_lock(line), "{line}");
     }
     let found = breaking(fails_on_a_lock);
-    // The one call that kb_apt and kb_update repeat.
-    let is_ours = matches!(&found[..], [call] if call.starts_with("src/step/apt/functions.sh:"));
+    // The one call that kb_apt and kb_update repeat, and one with its own lists, which nobody else locks.
+    let mut files: Vec<&str> = found.iter().filter_map(|call| call.split(':').next()).collect();
+    files.sort_unstable();
+    let is_ours = files == ["src/step/apt/functions.sh", "src/step/repository/trial.sh"];
     assert!(is_ours, "use the functions of step/apt/functions.sh:\n{}", found.join("\n"));
 }

@@ -65,9 +65,15 @@ pub fn judge(repository: &Repository, context: &Context<'_>) -> Verdict {
     let file = |path: &str| context.seen.files.get(path).unwrap_or(&FileSeen::Absent);
     let (mut diff, mut new_key) = (Vec::new(), String::new());
     let valid = format!("key {} (expires: {})", key.fingerprint, day(until(&key)));
-    let digest = sha256(key.packets());
-    if !matches!(file(&paths.keyring), FileSeen::File { mode, sha256, .. } if mode & 0o444 == 0o444 && *sha256 == digest)
-    {
+    // A keyring with this key stays, also if it has signatures by other keys, as the published file does.
+    let kept = match file(&paths.keyring) {
+        FileSeen::File { mode, sha256, .. } if mode & 0o444 == 0o444 && copies.own.as_ref() == Some(&key) => {
+            Some(sha256)
+        }
+        _ => None,
+    };
+    let digest = kept.cloned().unwrap_or_else(|| sha256(key.packets()));
+    if kept.is_none() {
         diff.push(match (&copies.own, file(&paths.keyring)) {
             (Some(own), _) if until(own) != until(&key) => {
                 diff::value(&format!("{}: key expires", paths.keyring), &day(until(own)), &day(until(&key)))

@@ -17,7 +17,8 @@ fn kubernetes_key_is_read() {
         assert_eq!(key.fingerprint, crate::model::package::RepositorySpec::default().key_fingerprint.as_str());
         assert_eq!(key.expires(), Some(expires));
         assert_eq!(PublicKey::parse(&key.packets()), Ok(key.clone()), "the same without armor");
-        assert_eq!(Some(Ok(key.packets())), packet::dearmor(file.as_bytes()), "nodes keep the file that they have");
+        let published = packet::dearmor(file.as_bytes()).unwrap().unwrap();
+        assert!(published.starts_with(&key.packets()), "only the certification by another key is left out");
         assert_eq!(PublicKey::parse(&key.packets().repeat(2)), Err(NotOneKey));
     }
 }

@@ -22,7 +22,8 @@ kb_expiry() {
         if (end > bytes || take(1) != 4) continue
         if (tag == 6) created = take(4)
         if (tag != 2 || int(take(1) / 4) != 4) continue
-        # A certification. Its subpacket 9 has the lifetime of the key.
+        # A certification. Its subpacket 9 has the lifetime of the key. The key of Kubernetes also has one by another key,
+        # without a lifetime.
         at += 2
         last = take(2)
         last += at
@@ -31,8 +32,7 @@ kb_expiry() {
           after += at
           if (take(1) % 128 == 9) lifetime = take(4)
         }
-        expires = lifetime ? created + lifetime : 2 ^ 33
-        if (expires > latest) latest = expires
+        if (lifetime && created + lifetime > latest) latest = created + lifetime
       }
       printf "%.0f\n", latest
     }'

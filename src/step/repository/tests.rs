@@ -204,6 +204,22 @@ fn signature_is_tested_only_if_the_node_depends_on_it() {
 }
 
 #[test]
+fn keyring_of_an_earlier_release_stays() {
+    let (mut world, paths) = (world(NEW_ENDS - 100.0 * DAY, &[NEW]), paths(&repository()));
+    install(&mut world, &key(NEW));
+    let body: String =
+        NEW.lines().skip_while(|line| !line.is_empty()).take_while(|line| !line.starts_with('=')).collect();
+    let published = STANDARD.decode(body).unwrap();
+    assert!(published.len() > key(NEW).packets().len());
+    world.file(&paths.stamp, &format!("{} {} {}\n", key(NEW).fingerprint, sha256(&published), until(&key(NEW))));
+    let Some(FileSeen::File { sha256: digest, content, .. }) = world.seen.files.get_mut(&paths.keyring) else {
+        panic!()
+    };
+    (*digest, *content) = (sha256(&published), Some(published));
+    assert!(matches!(verdict(&world), Verdict::Satisfied));
+}
+
+#[test]
 fn nodes_read_the_same_expiry_date() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("key");

@@ -157,6 +157,10 @@ pub(super) fn notices(input: &Input) -> Vec<Notice> {
                 });
             }
             notices.extend(cluster::notices(spec, live));
+            if let Some(tag) = spec.control_planes().find_map(|it| node::upgrade::earlier_etcd(spec, &it.name, live)) {
+                let text = format!("etcd {tag} is older than {}, which new members get", spec.release.etcd);
+                notices.push(Notice { node: None, text, hint: Some("`kbootstrap upgrade` upgrades it".into()) });
+            }
             for name in live.nodes.keys().filter(|name| input.spec.node(name).is_none()) {
                 notices.push(Notice {
                     node: Some(name.clone()),

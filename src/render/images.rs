@@ -30,10 +30,14 @@ pub fn of_component(spec: &ClusterSpec, component: Component) -> ImageRef {
     }
 }
 
-/// The tag of etcd's image: `etcd.local.imageTag` in `[override.cluster]`, or the release's own.
+/// The tag of etcd's image: the inventory's, or the release's own.
 pub fn etcd_tag(spec: &ClusterSpec) -> &str {
-    let local = spec.overrides.cluster.get("etcd").and_then(|etcd| etcd.get("local"));
-    local.and_then(|local| local.get("imageTag")?.as_str()).unwrap_or(spec.release.etcd)
+    pinned_etcd(spec).unwrap_or(spec.release.etcd)
+}
+
+/// `etcd.local.imageTag` in `[override.cluster]`.
+pub fn pinned_etcd(spec: &ClusterSpec) -> Option<&str> {
+    spec.overrides.cluster.get("etcd")?.get("local")?.get("imageTag")?.as_str()
 }
 
 /// The first image of etcd 3.6 that has etcdutl. Earlier ones have nothing that can check or restore a snapshot.

@@ -1,6 +1,6 @@
 //! Clusters whose image of etcd has no etcdutl can be backed up, restored and upgraded.
 
-use std::os::unix::fs::symlink;
+use std::{fs, os::unix::fs::symlink};
 
 use crate::lab::{Lab, Outcome, Shape, asset, lab_command, released};
 use crate::restore::Backup;
@@ -62,7 +62,17 @@ fn cluster_of_an_earlier_release_is_restored_and_upgraded() {
         run_earlier(&["backup", &inventory, "--to", &to, "--recipient", &recipient]).failure(1).contains("etcdutl")
     );
 
-    restore(&lab, &Backup::of(&lab, inventory.clone()), "3.5.15");
+    // That release chose this etcd by itself for most patches of 1.30.
+    let pinned = fs::read_to_string(&inventory).expect("an inventory");
+    lab.edit_inventory(|text| text.replace(&pin, ""));
+    let backup = Backup::of(&lab, inventory.clone());
+    let up = lab.kbootstrap(&["up", &inventory, "--yes"]);
+    assert!(up.ok() && up.stderr.contains("etcd 3.5.15-0 is older") && !up.stderr.contains("drain"), "{up}");
+    assert_runs(&lab, "3.5.15");
+    lab.assert_plan_is_empty(&inventory);
+
+    lab.edit_inventory(|_| pinned);
+    restore(&lab, &backup, "3.5.15");
     lab.edit_inventory(|text| text.replace(&pin, ""));
     lab.kbootstrap(&["upgrade", &inventory, "--to", "1.31.4", "--yes"]).success();
     assert_runs(&lab, "3.5.24");
@@ -91,7 +101,7 @@ fn restored_and_upgraded(lab: &Lab, inventory: &str, pin: &str, [old, new]: [&st
     lab.kbootstrap(&["up", inventory, "--yes"]).success();
     restore(lab, &Backup::of(lab, inventory.to_owned()), old);
     lab.edit_inventory(|text| text.replace(pin, "\n"));
-    lab.kbootstrap(&["up", inventory, "--yes"]).success();
+    lab.kbootstrap(&["upgrade", inventory, "--yes"]).success();
     assert_runs(lab, new);
     lab.assert_plan_is_empty(inventory);
 }

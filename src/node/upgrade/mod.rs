@@ -110,7 +110,7 @@ pub fn is_behind(spec: &ClusterSpec, node: &NodeSpec, seen: &Seen, live: &Live) 
         || older(kubelet)
         || (node.is_control_plane()
             && (COMPONENTS.iter().any(|component| older(pod_version(live, &node.name, component)))
-                || etcd_is_behind(spec, &node.name, live)))
+                || (etcd_is_behind(spec, &node.name, live) && earlier_etcd(spec, &node.name, live).is_none())))
 }
 
 /// Whether anything of Kubernetes on a node is newer than this version.
@@ -130,6 +130,14 @@ pub fn etcd_is_behind(spec: &ClusterSpec, node: &NodeName, live: &Live) -> bool 
         (Some(found), Some(wanted)) => found < wanted,
         _ => false,
     }
+}
+
+/// The tag of a control plane's etcd, if earlier releases of kbootstrap chose it, and the inventory asks for no other. It stays
+/// until the next upgrade: nobody expects drains from an `up` with an unchanged inventory.
+pub fn earlier_etcd<'a>(spec: &ClusterSpec, node: &NodeName, live: &'a Live) -> Option<&'a str> {
+    let tag = live.static_pods.get(&(node.clone(), "etcd".to_owned()))?.tag();
+    let is_earlier = matches!((spec.kubernetes().minor(), tag), (30 | 31, "3.5.12-0" | "3.5.15-0") | (34, "3.6.4-0"));
+    (is_earlier && render::images::pinned_etcd(spec).is_none()).then_some(tag)
 }
 
 /// `3.5.15-0` as numbers.

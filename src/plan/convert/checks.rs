@@ -129,7 +129,7 @@ fn version(conversion: &Conversion<'_>, context: &Context<'_>) -> Option<Refusal
     }
     refuse(
         format!("etcd on {name} is {}, but the service would be {wanted}", pod.tag()),
-        "run `kbootstrap up` first, or set etcd.local.imageTag in [override.cluster] to the running version",
+        "run `kbootstrap upgrade` first, or set etcd.local.imageTag in [override.cluster] to the running version",
     )
 }
 

@@ -451,8 +451,9 @@ fn upgrade_is_due_only_for_known_older_versions() {
     assert!(!due(&world));
     world.live.static_pods.remove(&(name("cp1"), "kube-scheduler".to_owned()));
     assert!(!due(&world), "a missing manifest isn't an older version");
-    world.spec.overrides.cluster = serde_json::from_str(r#"{"etcd":{"local":{"imageTag":"3.5.21-0"}}}"#).unwrap();
     world.live.static_pods.insert((name("cp2"), "etcd".to_owned()), pod("registry.k8s.io/etcd:3.5.15-0"));
+    assert!(!due(&world), "the etcd of an earlier release waits for `upgrade`");
+    world.spec.overrides.cluster = serde_json::from_str(r#"{"etcd":{"local":{"imageTag":"3.5.21-0"}}}"#).unwrap();
     assert!(due(&world));
     let mut world = World::new("1.30.14");
     world.live.nodes.get_mut(&name("w1")).unwrap().cordoned = true;

@@ -233,7 +233,11 @@ impl Fleet<'_> {
 
     /// Killed during the join and run again, the command adds the node and changes no other.
     fn added_worker_changes_no_other_node(&self) {
+        let text = self.text();
+        self.lab.edit_inventory(|text| format!("{text}\n[network]\nkube-router = \"v2.11.1-lab\"\n"));
         let add = ["node", "add", &self.inventory, "--name", "w1", "--address", "10.77.0.21", "--yes"];
+        assert!(self.lab.kbootstrap(&add).failure(1).contains("the pod network has changes pending"));
+        self.lab.edit_inventory(|_| text);
         let mut run = Running::start(self.lab, &add);
         let joins = run.until(Duration::from_secs(200), |event| is(event, "op-started", "w1", "kubernetes.join"));
         let mut events = run.seen.clone();

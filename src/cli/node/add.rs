@@ -17,7 +17,8 @@ use crate::{
         net::Families,
         node::NodeSpec,
         observe::Observation,
-        plan::Notice,
+        plan::{Item, Notice},
+        step::{Action, Step, StepKind},
     },
 };
 
@@ -93,6 +94,19 @@ impl Add {
                         .hint("neither the machines nor the inventory were changed")
                         .into());
                 }
+            }
+            // Nodes outside the scope wouldn't pull its images first.
+            let changes_network = |item: &Item| {
+                let is_network = |step: &Step| step.id == item.step && step.kind == StepKind::Action(Action::Network);
+                item.verdict.is_change() && desired.cluster_steps.iter().any(is_network)
+            };
+            if desired.spec.nodes.iter().any(|node| !survey.observations.contains_key(&node.name))
+                && survey.plan.items().any(|(_, item)| changes_network(item))
+            {
+                return Err(Error::new("add a node")
+                    .cause("the pod network has changes pending, which concern all nodes")
+                    .hint("make them first: kbootstrap up")
+                    .into());
             }
             survey.plan.notices.extend(new.iter().map(|node| Notice {
                 node: Some(node.name.clone()),

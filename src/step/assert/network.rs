@@ -18,6 +18,7 @@ use crate::step::op;
 pub fn node_ip(context: &Context<'_>) -> Verdict {
     let facts = &context.seen.facts;
     match context.node.node_ips.iter().find(|ip| !facts.has_address(ip)) {
+        None if context.has_joined() => Verdict::Satisfied,
         None => on_one_link(context),
         Some(missing) => {
             let local = |address: &&str| ["127.", "::1", "fe80:"].iter().any(|start| address.starts_with(start));

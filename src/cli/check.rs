@@ -11,8 +11,9 @@ pub use summary::table;
 use super::{Format, Inventory, Output};
 use crate::engine::Failure;
 use crate::error::{Error, ExitStatus};
+use crate::facts::openpgp::PublicKey;
 use crate::inventory::{self, Count, Places, Refusal, manifests};
-use crate::model::cluster::ClusterSpec;
+use crate::model::cluster::{ClusterSpec, RuntimeKind};
 use crate::model::manifest::ManifestFolder;
 use crate::ui::json::check::Document;
 
@@ -85,5 +86,25 @@ fn warnings(spec: &ClusterSpec) -> Vec<String> {
     let files: BTreeSet<&PathBuf> = keys.chain(others).chain(images).chain(cas).chain(downloads).collect();
     let missing = files.into_iter().filter(|path| !path.exists());
     let missing = missing.map(|path| format!("{} not found on this machine", path.display()));
-    spec.release.notice().into_iter().chain(missing).collect()
+    spec.release.notice().into_iter().chain(missing).chain(wrong_key(spec)).chain(wrong_cri_dockerd(spec)).collect()
+}
+
+fn wrong_key(spec: &ClusterSpec) -> Option<String> {
+    let file = spec.repository.key_file.as_ref().filter(|file| file.path.exists())?;
+    let wanted = spec.repository.key_fingerprint.as_str();
+    let why = match file.content.as_deref().map(PublicKey::parse) {
+        Ok(Ok(key)) if key.fingerprint == wanted => return None,
+        Ok(Ok(key)) => format!("it has the key {}, not {wanted}", key.fingerprint),
+        Ok(Err(why)) => why.to_string(),
+        Err(why) => why.clone(),
+    };
+    Some(format!("can't use {} as `key-file`: {why}", file.path.display()))
+}
+
+fn wrong_cri_dockerd(spec: &ClusterSpec) -> Option<String> {
+    let own = spec.runtime.cri_dockerd.as_ref()?;
+    if !spec.nodes.iter().any(|node| spec.runtime_of(node) == RuntimeKind::Docker) {
+        return Some("`cri-dockerd` has no effect, because no node uses Docker".to_owned());
+    }
+    own.file_problem().filter(|_| spec.runtime.cri_dockerd_file().is_some_and(|path| path.exists()))
 }

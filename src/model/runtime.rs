@@ -27,6 +27,18 @@ pub struct CriDockerd {
     pub sha256: Hex<32>,
 }
 
+impl CriDockerd {
+    /// Why the operator's file can't be installed.
+    pub fn file_problem(&self) -> Option<String> {
+        let Source::File { path, sha256 } = &self.source else { return None };
+        match sha256 {
+            Ok(found) if *found == self.sha256 => None,
+            Ok(found) => Some(format!("the SHA-256 of {} is {found}, not {}", path.display(), self.sha256)),
+            Err(why) => Some(format!("can't read cri-dockerd from {}: {why}", path.display())),
+        }
+    }
+}
+
 /// Where nodes get a file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum Source {

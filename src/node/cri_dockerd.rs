@@ -1,12 +1,7 @@
 //! The user's own cri-dockerd, from a mirror or from the operator's machine.
 
 use crate::{
-    model::{
-        observe::Read,
-        op::Late,
-        plan::Verdict,
-        runtime::{CriDockerd, Source},
-    },
+    model::{observe::Read, op::Late, plan::Verdict, runtime::Source},
     render::{cri_dockerd, proxy},
     shell,
     step::{Context, op},
@@ -20,33 +15,22 @@ pub fn reads() -> Vec<Read> {
 }
 
 pub fn judge(context: &Context<'_>) -> Verdict {
-    let Some(CriDockerd { source, sha256 }) = &context.spec.runtime.cri_dockerd else { return Verdict::Satisfied };
+    let Some(own) = &context.spec.runtime.cri_dockerd else { return Verdict::Satisfied };
     let Some(list) = context.seen.commands.get(LIST) else { return Verdict::Unknown("the check didn't run".into()) };
     let program = cri_dockerd::program(context.spec);
     if String::from_utf8_lossy(&list.stdout).lines().any(|line| line == program) {
         return Verdict::Satisfied;
     }
-    let (from, url, inputs) = match source {
-        Source::Url(url) => (url.to_string(), url.as_str(), Vec::new()),
-        Source::File { sha256: Ok(found), .. } if found == sha256 => {
-            ("this machine".to_owned(), "", vec![Late::CriDockerd])
-        }
-        Source::File { path, sha256: Ok(found) } => {
-            return op::refused(
-                format!("the SHA-256 of {} is {found}, not {sha256}", path.display()),
-                "if this is the file that you want, correct `cri-dockerd-sha256` under [runtime]",
-            );
-        }
-        Source::File { path, sha256: Err(why) } => {
-            return op::refused(
-                format!("can't read cri-dockerd from {}: {why}", path.display()),
-                "`cri-dockerd` under [runtime] must be a URL, or a file on this machine",
-            );
-        }
+    if let Some(problem) = own.file_problem() {
+        return op::refused(problem, "correct `cri-dockerd` or `cri-dockerd-sha256` under [runtime]");
+    }
+    let (from, url, inputs) = match &own.source {
+        Source::Url(url) => (url.as_str(), url.as_str(), Vec::new()),
+        Source::File { .. } => ("this machine", "", vec![Late::CriDockerd]),
     };
     let install = shell::file(
         include_str!("cri_dockerd/install.sh"),
-        &[("kb_url", &url), ("kb_sha256", sha256), ("kb_program", &program)],
+        &[("kb_url", &url), ("kb_sha256", &own.sha256), ("kb_program", &program)],
     );
     let script = proxy::exports(context.spec) + &install;
     let op = op::node_with("cri-dockerd.install", "install cri-dockerd", script, INSTALL_S, inputs);

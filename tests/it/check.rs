@@ -128,6 +128,23 @@ fn the_ca_of_an_identity_provider_can_be_missing_only_for_other_commands() {
     assert!(plan.starts_with("exit 2\n") && plan.contains("CA certificates from login.crt: No such file"), "{plan}");
 }
 
+#[test]
+fn wrong_files_for_nodes_are_reported() {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("file"), "hi").unwrap();
+    let cri = format!("[runtime]\ncri-dockerd = \"file\"\ncri-dockerd-sha256 = \"{}\"\n", "0".repeat(64));
+    for (tables, warning) in [
+        ("[repository]\nkey-file = \"file\"\n".to_owned(), "warning: can't use file as `key-file`"),
+        (format!("{cri}kind = \"docker\"\n"), "warning: the SHA-256 of file is 8f434346"),
+        (cri, "warning: `cri-dockerd` has no effect"),
+    ] {
+        let text = format!("{}\n{tables}", include_str!("fixtures/valid/smallest.toml"));
+        std::fs::write(folder.path().join("kbootstrap.toml"), text).unwrap();
+        let check = run_in(folder.path(), &["check"], &[]);
+        assert!(check.starts_with("exit 0\n") && check.contains(warning), "{check}");
+    }
+}
+
 /// Every problem needs a next step.
 #[test]
 fn every_problem_has_a_hint() {

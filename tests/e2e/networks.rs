@@ -112,8 +112,11 @@ fn pods_connect(lab: &Lab) {
     }
 }
 
+/// The policy allows nothing, because the lab's kube-router is v2.1.0, which can't allow pods by their labels with IPv6.
 fn policies_apply_to_both_families(lab: &Lab) {
-    lab.kubectl("cp1", "-n networks label pod client app=other --overwrite").success();
+    let policy =
+        "apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: deny}\nspec: {podSelector: {}}";
+    lab.kubectl("cp1", &format!("-n networks apply -f - <<'Y'\n{policy}\nY")).success();
     for ip in addresses(lab, "pod/server") {
         // curl's exit status if a connection is refused, or times out.
         let is_blocked = || matches!(curl(lab, &url(ip, "hostname")).code, Some(7 | 28));

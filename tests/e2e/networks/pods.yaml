@@ -32,21 +32,9 @@ kind: Pod
 metadata:
   name: client
   namespace: networks
-  labels: { app: client }
 spec:
   nodeName: cp1
   terminationGracePeriodSeconds: 1
   containers:
     - name: client
       image: registry.k8s.io/e2e-test-images/agnhost:2.47
----
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata:
-  name: server
-  namespace: networks
-spec:
-  podSelector: { matchLabels: { app: server } }
-  policyTypes: [Ingress]
-  ingress:
-    - from: [{ podSelector: { matchLabels: { app: client } } }]

@@ -205,12 +205,19 @@ impl LiveNode {
         self.labels.contains_key("node-role.kubernetes.io/control-plane")
     }
 
-    /// Whether system pods that tolerate the control plane taint, such as CoreDNS, can run here.
+    /// Whether system pods that tolerate the control plane taint, such as CoreDNS, get scheduled here.
     pub fn takes_system_pods(&self) -> bool {
-        let repels = |taint: &NodeTaint| {
-            taint.effect != "PreferNoSchedule" && taint.key != "node-role.kubernetes.io/control-plane"
-        };
-        self.ready && !self.unschedulable && !self.taints.iter().any(repels)
+        self.ready && !self.unschedulable && self.repelling_taints().next().is_none()
+    }
+
+    /// Whether a taint keeps system pods off that Kubernetes won't remove when the node's condition changes.
+    pub fn is_reserved(&self) -> bool {
+        self.repelling_taints().any(|taint| !taint.key.starts_with("node.kubernetes.io/"))
+    }
+
+    /// `PreferNoSchedule` counts, because the scheduler gives it more weight than the wish of replicas to be apart.
+    fn repelling_taints(&self) -> impl Iterator<Item = &NodeTaint> {
+        self.taints.iter().filter(|taint| taint.key != "node-role.kubernetes.io/control-plane")
     }
 }
 
@@ -252,7 +259,7 @@ mod tests {
         let tainted = |taint| LiveNode { taints: vec![taint], ..node.clone() };
         assert!(node.takes_system_pods());
         assert!(tainted(taint("node-role.kubernetes.io/control-plane", "NoSchedule")).takes_system_pods());
-        assert!(tainted(taint("a", "PreferNoSchedule")).takes_system_pods());
+        assert!(!tainted(taint("a", "PreferNoSchedule")).takes_system_pods());
         assert!(!tainted(taint("node.kubernetes.io/not-ready", "NoSchedule")).takes_system_pods());
         assert!(!LiveNode { unschedulable: true, ..node.clone() }.takes_system_pods());
         assert!(!LiveNode::default().takes_system_pods());

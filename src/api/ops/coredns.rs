@@ -20,7 +20,7 @@ const MOVES: usize = 3;
 #[derive(Debug, PartialEq, Eq)]
 enum Verdict {
     Spread,
-    /// Nothing to do: there is only one node or one replica.
+    /// Nothing to do: there is only one node for them, or one replica.
     Alone(&'static str),
     /// Too early to decide.
     Wait(&'static str),
@@ -78,6 +78,9 @@ fn verdict(live: &Live) -> Verdict {
     if live.nodes.len() < 2 {
         return Verdict::Alone("there is only one node");
     }
+    if live.nodes.values().filter(|node| !node.is_reserved()).count() < 2 {
+        return Verdict::Alone("taints leave CoreDNS fewer than two nodes");
+    }
     if live.nodes.values().filter(|node| node.takes_system_pods()).count() < 2 {
         return Verdict::Wait("fewer than two nodes can run CoreDNS");
     }
@@ -112,6 +115,7 @@ mod tests {
     use super::*;
     use crate::model::live::{LiveNode, Rollout};
     use crate::model::name::NodeName;
+    use crate::model::op::NodeTaint;
 
     fn live(nodes: &[(&str, bool)], pods: &[(&str, Option<&str>, bool, &str)]) -> Live {
         Live {
@@ -142,6 +146,19 @@ mod tests {
         assert_eq!(verdict(&live(&TWO, &pods)), Verdict::Move("x".into()));
         let pods = [("x", Some("a"), true, "1"), ("y", Some("a"), true, "1")];
         assert_eq!(verdict(&live(&TWO, &pods)), Verdict::Move("y".into()));
+    }
+
+    #[test]
+    fn only_taints_that_go_away_are_waited_for() {
+        let with = |key: &str, effect: &str| {
+            let mut live = live(&TWO, &[("x", Some("a"), true, "2"), ("y", Some("a"), true, "1")]);
+            let taint = NodeTaint { key: key.into(), value: None, effect: effect.into() };
+            live.nodes.values_mut().last().unwrap().taints.push(taint);
+            verdict(&live)
+        };
+        assert!(matches!(with("spot", "PreferNoSchedule"), Verdict::Alone(_)));
+        assert!(matches!(with("gpu", "NoSchedule"), Verdict::Alone(_)));
+        assert!(matches!(with("node.kubernetes.io/not-ready", "NoSchedule"), Verdict::Wait(_)));
     }
 
     #[test]

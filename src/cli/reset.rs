@@ -8,7 +8,7 @@ use super::{Machines, Output, changing::Changing, confirm, open, terminal::Termi
 use crate::{
     engine::{Change, Connections, Failure, Quorum, Survey, ca},
     error::{Error, ExitStatus},
-    model::{cluster::ClusterSpec, name::ClusterName, timeout::Timeout},
+    model::{cluster::ClusterSpec, name::ClusterName, observe::Observation, timeout::Timeout},
     plan::{remove, reset},
 };
 
@@ -57,11 +57,18 @@ impl Reset {
         let name = RefCell::new(None);
         let pending = Cell::new(false);
         let changes = Cell::new(false);
+        let all_answer = Cell::new(false);
         let look = async |open: Connections, keep: bool| -> Result<Survey, Failure> {
             let mut survey = desired.survey(open, keep).await;
             survey.plan = reset::reset(&desired.spec, &survey.observations, self.purge);
             let identity = reset::identity(&desired.spec, &survey.observations);
             pending.set(survey.plan.has_changes());
+            all_answer.set(
+                desired
+                    .spec
+                    .control_planes()
+                    .all(|node| matches!(survey.observations.get(&node.name), Some(Observation::Seen(_)))),
+            );
             *name.borrow_mut() = identity.map(|identity| identity.name.clone());
             Ok(survey)
         };
@@ -84,7 +91,10 @@ impl Reset {
                     Ok(())
                 },
                 || {
-                    ca::replace(&self.machines.inventory, &desired, &[], &operator);
+                    // A control plane that doesn't answer may still have the cluster, and backups are verified with its CA.
+                    if all_answer.get() {
+                        ca::replace(&self.machines.inventory, &desired, &[], &operator);
+                    }
                     if changes.get() && !self.purge {
                         output.say(
                             "The cluster's keys, Secrets and data are still in /var/lib/kbootstrap on the machines. To delete \

@@ -45,7 +45,13 @@ pub struct Terms<'a> {
 pub fn conflicts(input: &Input<'_>, terms: &Terms<'_>) -> Vec<Conflict> {
     let mut all = match input.cluster {
         Cluster::Live(live) => of_cluster(input, live, terms),
-        Cluster::Absent => of_no_cluster(input.spec, terms),
+        Cluster::Absent => of_no_cluster(input.spec, "no control plane has any of its state", terms),
+        // The CA is written down only after an init has finished, so this etcd has lost its data.
+        Cluster::HalfFormed { node, .. }
+            if believed::restoring(input.spec, None, facts(input.observations)).is_none() =>
+        {
+            of_no_cluster(input.spec, &format!("etcd on {node} doesn't have its data: is a disk not mounted?"), terms)
+        }
         Cluster::HalfFormed { .. } | Cluster::Unknown { .. } => Vec::new(),
     };
     for node in &input.spec.nodes {
@@ -70,15 +76,13 @@ pub fn refuse(conflicts: Vec<Conflict>, notices: Vec<Notice>) -> Plan {
 }
 
 /// Either all control planes were lost, or the cluster of this inventory was reset by other means.
-fn of_no_cluster(spec: &ClusterSpec, terms: &Terms<'_>) -> Vec<Conflict> {
+fn of_no_cluster(spec: &ClusterSpec, why: &str, terms: &Terms<'_>) -> Vec<Conflict> {
     let [first, ..] = spec.ca.as_slice() else { return Vec::new() };
     vec![Conflict {
         key: "cluster.ca-sha256",
         owner: Owner::Cluster,
         refusal: Refusal {
-            reason: format!(
-                "the inventory belongs to an existing cluster (CA {first}), but no control plane has any of its state"
-            ),
+            reason: format!("the inventory belongs to an existing cluster (CA {first}), but {why}"),
             hint: format!(
                 "to get the cluster back, run `kbootstrap restore {} --from BACKUP --identity KEY`. To create a new, \
                  empty one, delete `ca-sha256` in [cluster]",

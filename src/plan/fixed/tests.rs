@@ -294,6 +294,17 @@ fn lost_cluster_is_not_replaced_by_a_new_one() {
     assert!(running.conflicts()[0].refusal.hint.contains("kbootstrap restore prod.toml --from BACKUP"));
 }
 
+#[test]
+fn cluster_that_lost_its_etcd_data_is_not_initialized_again() {
+    let mut running = running();
+    running.cluster = Some(Cluster::HalfFormed { node: "cp1".parse().unwrap(), reason: String::new() });
+    assert_eq!(running.keys(), [""; 0], "an unfinished first init");
+    running.spec.ca = vec![CaDigest(Hex([7; 32]))];
+    assert_eq!(running.keys(), ["cluster.ca-sha256"]);
+    running.seen("cp1").facts.kubernetes.restoring = true;
+    assert_eq!(running.keys(), [""; 0], "an unfinished restore");
+}
+
 /// What a compromised worker reports must not lead to a hint that makes it a control plane or removes a healthy node.
 #[test]
 fn lying_worker_gets_no_dangerous_hint() {

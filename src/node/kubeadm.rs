@@ -185,6 +185,31 @@ mod tests {
     }
 
     #[test]
+    fn volumes_below_a_linked_kubelet_folder_are_unmounted_first() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path().canonicalize().unwrap();
+        let at = root.to_str().unwrap();
+        let prepare = "mkdir -p data/pods/a var/lib; touch data/pods/a/rows; ln -s ../../data var/lib/kubelet";
+        sh_with(&format!("cd {at}; {prepare}; echo nfs {at}/data/pods/a nfs > mounts"), &[]).unwrap();
+        let op = set_aside("x", "", None, false);
+        let crate::model::op::Work::Node { script, .. } = &op.work else { panic!() };
+        let script = ["/etc/k", "/var/lib/k"]
+            .iter()
+            .fold(script.clone(), |text, path| text.replace(path, &format!("{at}{path}")));
+        let run = |umount: &str| {
+            let path = programs(&root, &[("systemctl", ":"), ("crictl", ":"), ("umount", umount)]);
+            sh_with(
+                &format!("rm -rf {at}/var/lib/kbootstrap\n{}", script.replace("/proc/mounts", &format!("{at}/mounts"))),
+                &[("PATH", &path)],
+            )
+        };
+        assert_eq!(run("echo busy >&2; exit 32"), Err("busy\n".to_owned()));
+        assert!(root.join("data/pods/a/rows").exists());
+        assert_eq!(run("echo \"$1\""), Ok(format!("{at}/data/pods/a\n")));
+        assert!(!root.join("data/pods").exists());
+    }
+
+    #[test]
     fn nothing_is_moved_aside_if_the_check_fails() {
         let folder = tempfile::tempdir().unwrap();
         let path = programs(folder.path(), &[("systemctl", "touch \"${0%/*}/touched\""), ("mkdir", "exit 9")]);

@@ -63,6 +63,14 @@ kb_new_aside() {
   [ -d "$kb_aside" ] || mkdir -m 700 "$kb_aside"
 }
 
+# kb_unmount_below FOLDER: so that no volume is moved or deleted with it. It can be a link to another disk.
+kb_unmount_below() {
+  [ -d "$1" ] || return 0
+  awk -v below="$(readlink -f "$1")/" 'index($2, below) == 1 { print $2 }' /proc/mounts |
+    sort -r |
+    while read -r kb_mount; do umount "$kb_mount" || exit; done
+}
+
 # kb_docker URL [OPTION…]: calls Docker's API with curl. Not every distribution installs the client with Docker.
 kb_docker() { curl -q -fsS --unix-socket /run/docker.sock "$@"; }
 

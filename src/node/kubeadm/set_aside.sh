@@ -44,11 +44,9 @@ if [ -e "$kb_apart_key" ]; then
   mv -f "$kb_apart_key" "$kb_aside/kubernetes/pki/etcd/ca.key"
 fi
 
-awk '$2 ~ "^/var/lib/kubelet/" { print $2 }' /proc/mounts |
-  sort -r |
-  while read -r kb_mount; do umount "$kb_mount"; done
+kb_unmount_below /var/lib/kubelet
 if [ -d /var/lib/kubelet ]; then
-  find /var/lib/kubelet -mindepth 1 -maxdepth 1 -exec mv -t "$kb_aside/kubelet" {} +
+  find /var/lib/kubelet/ -mindepth 1 -maxdepth 1 -exec mv -t "$kb_aside/kubelet" {} +
 fi
 rm -rf /var/lib/kbootstrap/stamps/kubelet.service /var/lib/kbootstrap/stamps/kubelet-restart-due \
   /var/lib/kbootstrap/manifests

@@ -7,8 +7,11 @@ minor=${version%.*}
 programs=ASSET_KUBERNETES_${version//./_}
 programs=${!programs}
 
+# conda-forge links its newer builds with the C library.
+layers=(--base "$base")
+if ldd "$programs/kube-apiserver" > /dev/null 2>&1; then layers=("${network[@]}"); fi
 for p in kube-apiserver kube-controller-manager kube-scheduler; do
-  image "$p:v$version" --base "$base" --entrypoint "/usr/local/bin/$p" "$programs/$p=/usr/local/bin/$p"
+  image "$p:v$version" "${layers[@]}" --entrypoint "/usr/local/bin/$p" "$programs/$p=/usr/local/bin/$p"
 done
 image "kube-proxy:v$version" "${network[@]}" --entrypoint /usr/local/bin/kube-proxy "$programs/kube-proxy=/usr/local/bin/kube-proxy"
 etcd_image "$etcd"

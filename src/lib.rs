@@ -38,10 +38,12 @@
 
 // row 1: pure types
 pub mod model;
-// row 2: errors, and shell text
+// row 2: errors, shell text, and reading files and YAML
 pub mod diag;
 pub mod error;
+pub mod input;
 pub mod shell;
+pub mod yaml;
 // row 3: parsers and renderers for inventories, playbooks, observations and files
 pub mod facts;
 pub mod inventory;

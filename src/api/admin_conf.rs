@@ -6,6 +6,7 @@ use zeroize::Zeroizing;
 
 use super::KubeError;
 use crate::model::secret::Secret;
+use crate::yaml::{self, Dialect};
 
 /// The parts of an `admin.conf` that are needed here.
 #[derive(Clone, Debug)]
@@ -75,10 +76,10 @@ impl AdminConf {
     pub fn parse(text: &Secret<String>) -> Result<Self, KubeError> {
         let bad = |reason: &str| KubeError::AdminConf(String::from(reason));
         // The parser's own message could quote the key.
-        let raw: Raw = serde_yaml_ng::from_str(text.expose()).map_err(|error| match error.location() {
-            Some(at) => bad(&format!("line {} isn't as kubeadm writes it", at.line())),
-            None => bad("it isn't a kubeconfig written by kubeadm"),
-        })?;
+        let value = yaml::value(text.expose(), Dialect::Configuration)
+            .map_err(|error| bad(&format!("line {} isn't as kubeadm writes it", error.line)))?;
+        let raw: Raw =
+            serde_json::from_value(value.into()).map_err(|_| bad("it isn't a kubeconfig written by kubeadm"))?;
         let context = named(raw.contexts, &raw.current_context).ok_or_else(|| bad("its current context is missing"))?;
         let cluster = named(raw.clusters, &context.cluster).ok_or_else(|| bad("its cluster is missing"))?;
         let user = named(raw.users, &context.user).ok_or_else(|| bad("its user is missing"))?;
@@ -114,7 +115,7 @@ pub fn trusted_ca(text: &str) -> Option<String> {
     struct Trusting {
         certificate_authority_data: Option<String>,
     }
-    let config: Config = serde_yaml_ng::from_str(text).ok()?;
+    let config: Config = yaml::read(text).ok()?;
     let context = named(config.contexts, &config.current_context)?;
     let data = named(config.clusters, &context.cluster)?.certificate_authority_data?;
     String::from_utf8(BASE64_STANDARD.decode(data).ok()?).ok()

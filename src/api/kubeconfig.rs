@@ -66,7 +66,7 @@ pub fn admin(cluster: &str) -> String {
 /// Whether a text is a kubeconfig of this cluster, with this user and no other. Only then may a newer one replace it. Another
 /// cluster can have the same name.
 pub fn is_kubeconfig_of(text: &str, ca: &str, ways: &[Way], user: &str) -> bool {
-    let value: Value = serde_yaml_ng::from_str(text).unwrap_or_default();
+    let value: Value = yaml::read(text).unwrap_or_default();
     let list = |name: &str| value[name].as_array().map(Vec::as_slice).unwrap_or_default();
     // After a CA rotation or a `reset`, only the addresses are the same.
     let leads_here = |cluster: &Value| ways.iter().any(|way| cluster["server"] == way.server.as_str());

@@ -15,6 +15,7 @@ use super::{
     view::{SYSTEM, each},
 };
 use crate::model::rotation::{Record, Trusting, TrustingPod, Workload};
+use crate::yaml;
 
 /// The ConfigMap in every namespace with the CAs that pods trust.
 pub(crate) const ROOT_CA: &str = "kube-root-ca.crt";
@@ -67,7 +68,7 @@ pub(crate) async fn trusting_objects(client: &Client) -> Result<Trusting, KubeEr
 
 /// The CA in a kubeconfig's only cluster.
 fn ca_of(kubeconfig: &str) -> Option<String> {
-    let config: Value = serde_yaml_ng::from_str(kubeconfig).ok()?;
+    let config: Value = yaml::read(kubeconfig).ok()?;
     let data = config.pointer("/clusters/0/cluster/certificate-authority-data")?.as_str()?;
     String::from_utf8(BASE64_STANDARD.decode(data).ok()?).ok()
 }

@@ -50,7 +50,7 @@ impl Policy {
 
 /// A policy of ours with the user's settings.
 fn merged(ours: &str, theirs: &Map<String, Value>) -> Value {
-    let mut policy: Value = serde_yaml_ng::from_str(ours).expect("a policy of ours is valid YAML");
+    let mut policy: Value = yaml::read(ours).expect("a policy of ours is valid YAML");
     merge(&mut policy, theirs);
     policy
 }

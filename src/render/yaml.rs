@@ -1,49 +1,67 @@
-//! Converts values to YAML. Kubernetes reads YAML 1.1, where a plain `on` is a boolean and `1_000` a number. `serde_yaml_ng`
-//! knows only YAML 1.2, so nothing else may write YAML with it.
+//! Converts values to YAML. Kubernetes reads YAML 1.1, where a plain `on` is a boolean and `1_000` a number, so such text gets
+//! quotes. The layout must never change: a changed file on a node restarts what reads it.
 
 mod indented;
-mod plain;
-mod read;
+mod scalar;
 
-use serde::Serialize;
 use serde_json::Value as Json;
-use serde_yaml_ng::Value;
 
 pub use indented::indented;
-pub use read::read;
 
-/// One document without a `---` marker.
-///
-/// # Panics
-/// Never for JSON values, and for values that were read as YAML.
-pub fn document(value: &impl Serialize) -> String {
-    // The serializer can't be told to use quotes, but it does for text that starts with `@`. So ambiguous text gets such a
-    // prefix, which is removed from the output.
-    let with_prefix = |number: u64| {
-        let (prefix, mut count) = (format!("@{number}@"), 0);
-        let mut value = serde_yaml_ng::to_value(value).expect("it can be written as YAML");
-        prefix_ambiguous(&mut value, &prefix, &mut count);
-        let text = serde_yaml_ng::to_string(&value).expect("it can be written as YAML");
-        (text.matches(&prefix).count() == count).then(|| text.replace(&prefix, ""))
-    };
-    (0..=u64::MAX).find_map(with_prefix).expect("no text contains all prefixes")
+use crate::yaml::Value;
+pub use crate::yaml::read;
+
+/// One document without a `---` marker, with sorted keys.
+pub fn document(value: &Json) -> String {
+    in_order(&value.into())
 }
 
-fn prefix_ambiguous(value: &mut Value, prefix: &str, count: &mut usize) {
-    match value {
-        Value::String(text) if plain::is_ambiguous(text) => {
-            text.insert_str(0, prefix);
-            *count += 1;
+/// One document without a `---` marker, with the keys in their order.
+pub fn in_order(value: &Value) -> String {
+    let mut text = String::new();
+    write(&mut text, value, 0);
+    text
+}
+
+/// Writes a value and ends its last line. The first line is already indented; the others get `depth` spaces.
+fn write(out: &mut String, value: &Value, depth: usize) {
+    let indent = |out: &mut String, depth: usize| {
+        if out.ends_with('\n') {
+            out.extend(std::iter::repeat_n(' ', depth));
         }
-        Value::Sequence(items) => items.iter_mut().for_each(|item| prefix_ambiguous(item, prefix, count)),
-        Value::Mapping(fields) => {
-            for (mut key, mut value) in std::mem::take(fields) {
-                prefix_ambiguous(&mut key, prefix, count);
-                prefix_ambiguous(&mut value, prefix, count);
-                fields.insert(key, value);
+    };
+    match value {
+        Value::Mapping(fields) if !fields.is_empty() => {
+            for (key, value) in fields {
+                indent(out, depth);
+                let (separator, inner) = match value {
+                    _ if !scalar::is_short(key) => (": ", depth + 2),
+                    Value::Mapping(fields) if !fields.is_empty() => (":\n", depth + 2),
+                    Value::Sequence(items) if !items.is_empty() => (":\n", depth),
+                    _ => (": ", depth + 2),
+                };
+                if scalar::is_short(key) {
+                    out.push_str(&scalar::line(key));
+                } else {
+                    out.push_str(&format!("? {}{:depth$}", scalar::lines(key, depth + 2), ""));
+                }
+                out.push_str(separator);
+                write(out, value, inner);
             }
         }
-        _ => {}
+        Value::Sequence(items) if !items.is_empty() => {
+            for item in items {
+                indent(out, depth);
+                out.push_str("- ");
+                write(out, item, depth + 2);
+            }
+        }
+        Value::Mapping(_) => out.push_str("{}\n"),
+        Value::Sequence(_) => out.push_str("[]\n"),
+        Value::String(text) => out.push_str(&scalar::lines(text, depth.max(2))),
+        Value::Number(number) => out.push_str(&format!("{number}\n").replace("e+", "e")),
+        Value::Bool(value) => out.push_str(&format!("{value}\n")),
+        Value::Null => out.push_str("null\n"),
     }
 }
 

@@ -131,7 +131,7 @@ fn reference_cluster_goes_through_all_stages() {
     assert_eq!(test.read("my cluster/a.toml"), inventory);
     assert_eq!((test.count("my cluster"), test.count("tmp")), (1, 1), "only the inventory and the log stay");
     for object in test.read("state/application").split("\n---\n") {
-        assert!(serde_yaml_ng::from_str::<serde_yaml_ng::Mapping>(object).unwrap().contains_key("kind"));
+        assert!(kbootstrap::yaml::read::<serde_json::Map<_, _>>(object).unwrap().contains_key("kind"));
     }
 }
 

@@ -66,7 +66,7 @@ fn merge(whole: &mut Table, block: Table) {
 fn yaml_and_json_blocks_can_be_parsed() {
     for Block { place, text, .. } in blocks().iter().filter(|block| ["yaml", "json"].contains(&block.language.as_str()))
     {
-        serde_yaml_ng::from_str::<serde_yaml_ng::Mapping>(text).unwrap_or_else(|why| panic!("{place}: {why}"));
+        kbootstrap::yaml::read::<serde_json::Map<_, _>>(text).unwrap_or_else(|why| panic!("{place}: {why}"));
     }
 }
 

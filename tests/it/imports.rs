@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 /// The rows, as in `lib.rs`.
 const ROWS: [&[&str]; 13] = [
     &["model"],
-    &["diag", "error", "shell"],
+    &["diag", "error", "input", "shell", "yaml"],
     &["inventory", "playbook", "facts", "render", "pki"],
     &["step"],
     &["cluster"],
@@ -21,7 +21,8 @@ const ROWS: [&[&str]; 13] = [
 ];
 
 /// Crates that only one module may use.
-const ALONE: [(&str, &str); 6] = [
+const ALONE: [(&str, &str); 7] = [
+    ("granit_parser", "yaml"),
     ("russh", "transport/ssh"),
     ("indicatif", "ui"),
     ("clap", "cli"),
@@ -33,7 +34,7 @@ const ALONE: [(&str, &str); 6] = [
 /// Names that pure modules must not use (clock, files, environment, network, other programs), each with the exceptions.
 const IMPURE: [(&str, &[&str]); 9] = [
     ("tokio::", &[]),
-    ("std::fs", &["inventory", "playbook"]),
+    ("std::fs", &["input", "inventory", "playbook"]),
     ("std::env", &[]),
     ("env::var", &[]),
     ("SystemTime::now", &["pki"]),

@@ -44,7 +44,7 @@ pub fn merge(theirs: &str, others: &[&str], conf: &AdminConf, way: &Way, switch:
         return Err(MergeError::Invalid);
     }
     // Others that can't be read are kubectl's problem.
-    let others: Vec<Value> = others.iter().map(|text| serde_yaml_ng::from_str(text).unwrap_or_default()).collect();
+    let others: Vec<Value> = others.iter().map(|text| yaml::read(text).unwrap_or_default()).collect();
     let all = || iter::once(&config).chain(&others);
     let known =
         |list: &str| all().filter_map(|file| file[list].as_array()).flatten().find(|entry| entry["name"] == name);
@@ -126,7 +126,7 @@ mod tests {
     }
 
     fn value(text: &str) -> Value {
-        serde_yaml_ng::from_str(text).unwrap()
+        yaml::read(text).unwrap()
     }
 
     const THEIRS: &str = "

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
@@ -16,6 +15,7 @@ use super::{
 use crate::api::{KubeError, manifests};
 use crate::model::kinds;
 use crate::model::live::ObjectRef;
+use crate::yaml::{Dialect, Reader};
 
 /// Time between two attempts.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -103,11 +103,8 @@ fn way_out(name: &ObjectRef) -> String {
 /// The documents of a YAML text, in the order to apply them.
 fn documents(yaml: &str) -> Result<Vec<(ObjectRef, Value)>, String> {
     let mut objects = Vec::new();
-    for (at, document) in serde_yaml_ng::Deserializer::from_str(yaml).enumerate() {
-        let value = Value::deserialize(document).map_err(|error| format!("document {}: {error}", at + 1))?;
-        if value.is_null() {
-            continue;
-        }
+    for (at, document) in Reader::new(Dialect::Configuration).documents(yaml).into_iter().enumerate() {
+        let value = Value::from(document.map_err(|error| format!("document {}: {error}", at + 1))?.value);
         let name = ObjectRef::of(&value)
             .ok_or_else(|| format!("document {} has no apiVersion, kind or metadata.name", at + 1))?;
         objects.push((name, value));

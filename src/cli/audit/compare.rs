@@ -214,7 +214,7 @@ impl Check {
 
 /// The types in the API server's `AuthorizationConfiguration`, if it has one.
 fn authorizers(seen: &Seen) -> Option<Found> {
-    let file: Value = serde_yaml_ng::from_str(&seen.output(AUTHORIZERS)?).ok()?;
+    let file: Value = yaml::read(&seen.output(AUTHORIZERS)?).ok()?;
     let types: Vec<&str> = file["authorizers"].as_array()?.iter().filter_map(|one| one["type"].as_str()).collect();
     Some(Found { value: Some(types.join(",")), by: Some("--authorization-config".to_owned()) })
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
-use serde_yaml_ng::{Mapping, Value};
 
 use crate::{
     node::rotate,
@@ -11,9 +10,10 @@ use crate::{
     render::{
         images,
         static_pods::{Component, flags_with, volumes},
-        yaml,
+        yaml::in_order,
     },
     step::{Context, diff},
+    yaml::{self, Dialect, Mapping, Value},
 };
 
 /// A manifest with at least one container.
@@ -21,9 +21,7 @@ pub struct Manifest(Value);
 
 impl Manifest {
     pub fn read(text: &str) -> Result<Self, String> {
-        let mut manifest = Self(yaml::read(text).map_err(|error| error.to_string())?);
-        // When it's written again, `<<` would be an ordinary key.
-        manifest.0.apply_merge().map_err(|error| error.to_string())?;
+        let mut manifest = Self(yaml::value(text, Dialect::Configuration).map_err(|error| error.to_string())?);
         match manifest.container().and_then(|container| container.get("command")) {
             Some(Value::Sequence(_)) => Ok(manifest),
             _ => Err("spec.containers[0].command isn't a list".to_owned()),
@@ -31,7 +29,7 @@ impl Manifest {
     }
 
     fn container(&mut self) -> Option<&mut Mapping> {
-        self.0.get_mut("spec")?.get_mut("containers")?.get_mut(0)?.as_mapping_mut()
+        self.0.get_mut("spec")?.get_mut("containers")?.as_sequence_mut()?.first_mut()?.as_mapping_mut()
     }
 
     /// Adds a volume, given in kubeadm's format. Returns whether it was missing or different.
@@ -107,13 +105,13 @@ impl Manifest {
     }
 
     pub fn text(&self) -> String {
-        yaml::document(&self.0)
+        in_order(&self.0)
     }
 }
 
 /// Puts an element into a list whose elements have names. Returns whether it was missing or different.
 fn put(owner: &mut Mapping, list: &str, element: &Json) -> bool {
-    let element = serde_yaml_ng::to_value(element).expect("JSON can be written as YAML");
+    let element = Value::from(element);
     let list = owner.entry(list.into()).or_insert_with(|| Value::Sequence(Vec::new()));
     let Value::Sequence(list) = list else { return false };
     match list.iter_mut().find(|other| other.get("name") == element.get("name")) {

@@ -2,7 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::{inline, plain};
+use super::inline;
+use crate::yaml::plain;
 
 /// One document, with indented lists and double quotes.
 pub fn indented(value: &Value) -> String {

@@ -26,8 +26,29 @@ fn harmless_text_gets_none() {
 }
 
 #[test]
-fn text_can_contain_the_prefix() {
-    assert_eq!(document(&json!(["on", "@0@on", "a@1@"])), "- 'on'\n- '@0@on'\n- a@1@\n");
+fn the_layout_is_fixed() {
+    let long = "k".repeat(129);
+    let value =
+        json!({"a": {"b": [[1, null], {"c": [], "d": {}}]}, "e": [1.0, 1e21, true], "f\ng": [1], &long: {"h": 1}});
+    let text =
+        "a:\n  b:\n  - - 1\n    - null\n  - c: []\n    d: {}\ne:\n- 1.0\n- 1e21\n- true\n? |-\n  f\n  g\n: - 1\n";
+    assert_eq!(document(&value), format!("{text}? {long}\n: h: 1\n"));
+    for (text, written) in [
+        ("it's", "it's"),
+        ("'a'", "'''a'''"),
+        ("a: b", "'a: b'"),
+        ("a #b", "'a #b'"),
+        ("-", "'-'"),
+        ("--- a", "'--- a'"),
+        ("0xffffffffffffffffff", "'0xffffffffffffffffff'"),
+        ("a\tb\u{7f}\u{feff}ä\"", r#""a\tb\x7F\uFEFFä\"""#),
+        ("a \nb", r#""a \nb""#),
+        ("a\n\n b\n", "|\n  a\n\n   b"),
+        (" a\nb", "|2-\n   a\n  b"),
+        ("a\n\n", "|+\n  a\n"),
+    ] {
+        assert_eq!(document(&json!({"k": text})), format!("k: {written}\n"));
+    }
 }
 
 #[test]
@@ -38,7 +59,7 @@ fn plain_values_are_read_as_kubernetes_reads_them() {
         "ä": [true, false, 420, 1000, -31, 89.0, null, 1.5],
         "b": false,
         "c": false,
-        "on": ["yes", "0644", "no", "oN", "1:30", "2026-12-26", "say no"],
+        "true": ["yes", "0644", "no", "oN", "1:30", "2026-12-26", "say no"],
         "e": "on",
     });
     assert_eq!(read::<Json>(text).unwrap(), wanted);
@@ -62,13 +83,5 @@ proptest! {
         for yaml in [document(&value), indented(&value), inline(&value)] {
             prop_assert_eq!(&read::<Json>(&yaml).unwrap(), &value, "{}", yaml);
         }
-    }
-
-    #[test]
-    fn quotes_are_the_only_difference_from_yaml_1_2(key in texts(), text in texts()) {
-        let value = json!({key.as_str(): [text]});
-        let (ours, theirs) = (document(&value), serde_yaml_ng::to_string(&value).unwrap());
-        prop_assert_eq!(ours.replace('\'', ""), theirs.replace('\'', ""));
-        prop_assert!(ours == theirs || plain::is_ambiguous(&key) || plain::is_ambiguous(&text));
     }
 }

@@ -44,8 +44,24 @@ fn integer(text: &str) -> Option<Number> {
 pub fn is_ambiguous(text: &str) -> bool {
     TRUE.iter().chain(&FALSE).chain(&OTHER_WORDS).any(|word| word.eq_ignore_ascii_case(text))
         || meaning(text).is_some()
+        || is_long_integer(text)
         || is_base_60(text)
         || is_timestamp(text)
+}
+
+/// Whether Kubernetes reads a number that JSON can't express.
+pub fn is_not_finite(text: &str) -> bool {
+    matches!(text, ".nan" | ".NaN" | ".NAN")
+        || matches!(text.strip_prefix(['+', '-']).unwrap_or(text), ".inf" | ".Inf" | ".INF")
+}
+
+/// Some programs read integers of 128 bits.
+fn is_long_integer(text: &str) -> bool {
+    let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
+    [("0x", 16), ("0o", 8), ("0b", 2)].into_iter().any(|(prefix, radix)| {
+        let digits = unsigned.strip_prefix(prefix).filter(|digits| !digits.starts_with('+'));
+        digits.is_some_and(|digits| u128::from_str_radix(digits, radix).is_ok())
+    })
 }
 
 fn is_digits(text: &str, most: usize) -> bool {

@@ -12,8 +12,9 @@
 //!
 //! 1. `cli/up.rs` reads the options, `inventory` and `playbook` read the files. `plan::expand` makes the steps of each node.
 //! 2. `engine` observes all machines (with `gather` and the parsers in `facts`) and the API (with `api`).
-//! 3. `plan` compares the wanted state with the observed one. It asks `step`, `node` and `cluster` for a verdict on each step:
-//!    satisfied, a change with its ops, or refused with a reason. All of this is pure: no clock, no files, no network.
+//! 3. `engine/workflows/up.rs` has `plan` compare the wanted state with the observed one. That asks `step`, `node` and `cluster`
+//!    for a verdict on each step: satisfied, a change with its ops, or refused with a reason. All of this is pure: no clock, no
+//!    files, no network.
 //! 4. `engine` takes the locks, observes again, asks the operator to confirm, and runs the plan. Ops on nodes run in batches
 //!    (`exec`, over `transport`), ops on the API in `api::ops`. `ui` shows the events.
 //! 5. `engine` observes once more. Any remaining difference is an error.
@@ -25,7 +26,7 @@
 //!
 //! | to add | start in |
 //! | --- | --- |
-//! | a command | `cli/NAME.rs`, with its plan in `plan/NAME.rs` |
+//! | a command | `cli/NAME.rs` for its options, `engine/workflows/NAME.rs` for its runs, `plan/NAME.rs` for its plan |
 //! | a step on every machine (a package, a file, a service) | `playbooks/up.toml`, without any code |
 //! | a new type of step | `step/NAME.rs` |
 //! | something that kubeadm, the kubelet or etcd need on a machine | `node/NAME.rs` |

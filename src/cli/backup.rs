@@ -165,7 +165,7 @@ impl Take {
                 ));
             }
         }
-        let operator = Terminal { output, inventory: &self.machines.inventory, yes: true };
+        let operator = Terminal { output, inventory: &self.machines.inventory };
         ca::write_down(&self.machines.inventory, &spec.ca, admin_conf, &operator);
         Ok(ExitStatus::Done)
     }

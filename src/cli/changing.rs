@@ -1,11 +1,14 @@
 //! Options of all commands that change machines.
 
+use std::rc::Rc;
+
 use clap::Args;
 
-use super::{Machines, Output, holder, terminal::Terminal};
+use super::{Machines, Output, hints, terminal::Terminal};
 use crate::{
-    engine::{Change, Desired, Quorum},
+    engine::{Approval, Mode, Session},
     model::{hex::Hex, timeout::Timeout},
+    shell,
 };
 
 /// How to run a change.
@@ -26,27 +29,20 @@ pub struct Changing {
 }
 
 impl Changing {
-    /// A change of a running cluster with these options.
-    pub fn change<'a>(
-        &self,
-        command: &'static str,
-        machines: &'a Machines,
-        desired: &'a Desired,
-        output: &'a Output,
-    ) -> Change<'a> {
-        Change {
-            desired,
+    /// The session of the command that this process runs.
+    pub fn session<'a>(&self, machines: &'a Machines, output: &'a Output) -> Session<'a> {
+        let words = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned());
+        let inventory = shell::quote(&machines.inventory.display().to_string());
+        let command = hints::with_inventory(&format!("kbootstrap {}", shell::words(words)), &inventory);
+        Session {
             inventory: &machines.inventory,
+            plan_command: format!("{command} --plan"),
             command,
-            holder: holder::holder(&holder::typed(), machines),
-            quorum: Quorum::Majority,
-            needs_cluster: true,
-            plan_only: self.plan,
+            mode: if self.plan { Mode::Show } else { Mode::Run },
+            approval: if self.yes { Approval::Given } else { Approval::Ask },
             expect: None,
-            named: None,
             wait: self.wait.map(Timeout::duration),
-            changes_keys: &[],
-            operator: Box::new(Terminal { output, inventory: &machines.inventory, yes: self.yes }),
+            operator: Rc::new(Terminal { output, inventory: &machines.inventory }),
         }
     }
 }

@@ -15,7 +15,6 @@ mod exec;
 mod facts;
 mod help;
 mod hints;
-mod holder;
 mod init;
 mod inventory;
 mod kubeconfig;
@@ -39,7 +38,6 @@ mod status;
 mod terminal;
 mod up;
 mod upgrade;
-mod witness;
 
 use std::path::PathBuf;
 

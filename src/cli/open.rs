@@ -4,12 +4,14 @@ use std::{
     fs,
     io::{IsTerminal, stderr, stdin},
     path::Path,
+    rc::Rc,
+    sync::Arc,
 };
 
 use super::{Machines, confirm, download, reach};
 use crate::{
     diag::suggestion,
-    engine::{Desired, Failure},
+    engine::{Desired, Failure, Means, Reach, Real},
     error::{Error, ExitStatus},
     inventory::manifests,
     model::{
@@ -17,8 +19,10 @@ use crate::{
         ca::CaFile,
         cluster::{ClusterSpec, NodeSpec},
         secret::Secret,
+        ssh::SshTarget,
     },
     playbook::{self, Playbook},
+    transport::Connector,
     ui::print,
 };
 
@@ -47,8 +51,7 @@ pub fn desired(machines: &Machines) -> Result<Desired, Failure> {
     Ok(means(&spec, machines)?.desired(spec))
 }
 
-/// The same with components, the user's own manifests and rolling updates, which other commands than `up` and `plan` leave
-/// alone.
+/// The same with components and the user's own manifests, which other commands than `up` and `plan` leave alone.
 ///
 /// # Errors
 /// As [`desired`], or manifests can't be downloaded or have problems.
@@ -56,14 +59,11 @@ pub fn desired_with_manifests(machines: &Machines) -> Result<Desired, Failure> {
     let mut spec = machines.inventory.spec()?;
     download::complete(&mut spec.components)?;
     spec.sets = Some(manifests::read(&spec.components, &spec.manifests).map_err(Failure::Problems)?);
-    let mut desired = means(&spec, machines)?.desired(spec);
-    desired.rolls = true;
-    Ok(desired)
+    Ok(means(&spec, machines)?.desired(spec))
 }
 
-/// What a command needs besides the cluster. It asks for the password only once, even if it compares several clusters.
-pub struct Means {
-    playbook: Playbook,
+/// Reaches machines over SSH. A command asks for the password only once, even if it compares several clusters.
+struct OverSsh {
     password: Option<Secret<String>>,
     accept_new_host_keys: bool,
 }
@@ -82,7 +82,8 @@ pub fn means(spec: &ClusterSpec, machines: &Machines) -> Result<Means, Failure> 
     };
     skip_checks(&mut playbook, &machines.skip_check)?;
     let password = sudo_password(spec, &machines.inventory)?;
-    Ok(Means { playbook, password, accept_new_host_keys: machines.accept_new_host_keys })
+    let reach = Box::new(OverSsh { password, accept_new_host_keys: machines.accept_new_host_keys });
+    Ok(Means { playbook, reach, backend: Rc::new(Real) })
 }
 
 /// Removes preflight checks. Journals have the command line, so reports show which ones.
@@ -111,12 +112,13 @@ fn require_ca(spec: &ClusterSpec) -> Result<(), Error> {
     })
 }
 
-impl Means {
-    /// A wanted cluster, with its steps and the SSH settings of its machines.
-    pub fn desired(&self, spec: ClusterSpec) -> Desired {
-        let target = |node: &NodeSpec| reach::target(node, self.accept_new_host_keys, self.password.as_ref());
-        let targets = spec.nodes.iter().map(|node| (node.name.clone(), target(node))).collect();
-        Desired::new(spec, &self.playbook, reach::connector(), targets)
+impl Reach for OverSsh {
+    fn connector(&self) -> Arc<dyn Connector> {
+        reach::connector()
+    }
+
+    fn target(&self, node: &NodeSpec) -> SshTarget {
+        reach::target(node, self.accept_new_host_keys, self.password.as_ref())
     }
 }
 

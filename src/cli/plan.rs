@@ -1,7 +1,6 @@
 //! `kbootstrap plan`: what `up` would change.
 
 use std::{
-    collections::BTreeMap,
     fmt::Write,
     fs::{self, DirBuilder},
     io,
@@ -11,9 +10,9 @@ use std::{
 
 use clap::Args;
 
-use super::{Format, Machines, Output, open, witness};
+use super::{Format, Machines, Output, open};
 use crate::{
-    engine::Failure,
+    engine::{Failure, workflows::up},
     error::{Error, ExitStatus},
     model::{
         op::Work,
@@ -44,25 +43,23 @@ pub struct Plan {
 impl Plan {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
         let desired = open::desired_with_manifests(&self.machines)?;
-        let mut survey = desired.survey(BTreeMap::new(), false).await;
-        witness::announce(&self.machines, &mut survey);
-        survey.refuse_changed_keys(&desired, &self.machines.inventory, &[]);
+        let plan = up::preview(&desired, &self.machines.inventory).await;
         match output.format() {
-            Format::Human => output.result(&ui::plan_tree(&survey.plan, output.paint(), ui::Detail::All))?,
-            Format::Json => output.document(&ui::json::plan(&survey.plan))?,
+            Format::Human => output.result(&ui::plan_tree(&plan, output.paint(), ui::Detail::All))?,
+            Format::Json => output.document(&ui::json::plan(&plan))?,
         }
         if let Some(folder) = &self.scripts {
-            let count = write_scripts(&survey.plan, folder)
+            let count = write_scripts(&plan, folder)
                 .map_err(|why| Error::new(format!("write scripts to {}", folder.display())).cause(why))?;
             output.say(&format!("Wrote {count} scripts; {} lists them in order.", folder.join(INDEX).display()));
         }
-        if survey.plan.refusals().next().is_some() || survey.plan.rejections() > 0 {
+        if plan.refusals().next().is_some() || plan.rejections() > 0 {
             return Ok(ExitStatus::Failed);
         }
-        if !survey.plan.unknown().is_empty() {
+        if !plan.unknown().is_empty() {
             return Ok(ExitStatus::Partial);
         }
-        if self.exit_code && survey.plan.has_changes() {
+        if self.exit_code && plan.has_changes() {
             return Ok(ExitStatus::Pending);
         }
         Ok(ExitStatus::Done)

@@ -1,15 +1,12 @@
 //! `kbootstrap reset`: deletes a cluster and cleans its machines.
 
-use std::cell::{Cell, RefCell};
-
 use clap::Args;
 
-use super::{Machines, Output, changing::Changing, confirm, open, terminal::Terminal};
+use super::{Machines, Output, changing::Changing, open};
 use crate::{
-    engine::{Change, Connections, Failure, Quorum, Survey, ca},
-    error::{Error, ExitStatus},
-    model::{cluster::ClusterSpec, name::ClusterName, observe::Observation, timeout::Timeout},
-    plan::{remove, reset},
+    engine::{Failure, workflows::reset},
+    error::ExitStatus,
+    model::{name::ClusterName, timeout::Timeout},
 };
 
 /// Delete the cluster, and clean its machines
@@ -48,80 +45,8 @@ impl Reset {
         let mut spec = self.machines.inventory.spec()?;
         // Only API servers need their CA files, which may be gone.
         (spec.oidc, spec.authorization) = (None, None);
-        let means = open::means(&spec, &self.machines)?;
-        let mut desired = means.desired(spec);
-        for steps in desired.steps.values_mut() {
-            *steps = remove::leaving_steps(&desired.spec, self.purge);
-        }
-        desired.cluster_steps.clear();
-        let name = RefCell::new(None);
-        let pending = Cell::new(false);
-        let changes = Cell::new(false);
-        let all_answer = Cell::new(false);
-        let look = async |open: Connections, keep: bool| -> Result<Survey, Failure> {
-            let mut survey = desired.survey(open, keep).await;
-            survey.plan = reset::reset(&desired.spec, &survey.observations, self.purge);
-            let identity = reset::identity(&desired.spec, &survey.observations);
-            pending.set(survey.plan.has_changes());
-            all_answer.set(
-                desired
-                    .spec
-                    .control_planes()
-                    .all(|node| matches!(survey.observations.get(&node.name), Some(Observation::Seen(_)))),
-            );
-            *name.borrow_mut() = identity.map(|identity| identity.name.clone());
-            Ok(survey)
-        };
-        let operator = Terminal { output, inventory: &self.machines.inventory, yes: true };
-        // `confirm` asks for the cluster's name instead.
-        let changing = Changing { plan: self.plan, yes: true, wait: self.wait };
-        let change = Change {
-            quorum: Quorum::Reachable,
-            needs_cluster: false,
-            ..changing.change("reset", &self.machines, &desired, output)
-        };
-        change
-            .run(
-                look,
-                async |_| {
-                    changes.set(pending.get());
-                    if pending.get() {
-                        self.confirm(name.borrow().as_ref(), &desired.spec)?;
-                    }
-                    Ok(())
-                },
-                || {
-                    // A control plane that doesn't answer may still have the cluster, and backups are verified with its CA.
-                    if all_answer.get() {
-                        ca::replace(&self.machines.inventory, &desired, &[], &operator);
-                    }
-                    if changes.get() && !self.purge {
-                        output.say(
-                            "The cluster's keys, Secrets and data are still in /var/lib/kbootstrap on the machines. To delete \
-                             them, too:\n  kbootstrap reset --purge",
-                        );
-                    }
-                    Ok(())
-                },
-            )
-            .await
-    }
-
-    /// The name must match the one stored on the machines. Machines that were only prepared have none.
-    fn confirm(&self, name: Option<&ClusterName>, spec: &ClusterSpec) -> Result<(), Error> {
-        let refused = |cause: String, exit| Error::new("delete the cluster").cause(cause).exit(exit);
-        let wanted = name.map_or("no cluster", ClusterName::as_str);
-        if let Some(given) = &self.yes_delete {
-            return match name {
-                Some(name) if name != given => Err(refused(
-                    format!("the machines belong to cluster {name}, not to {given}; nothing was changed"),
-                    ExitStatus::Usage,
-                )
-                .hint("check that this is the right inventory")),
-                _ => Ok(()),
-            };
-        }
-        let cluster = confirm::cluster(wanted, spec, &self.machines.inventory);
-        confirm::by_name("delete the cluster", "--yes-delete", wanted, &cluster)
+        let desired = open::means(&spec, &self.machines)?.desired(spec);
+        let session = Changing { plan: self.plan, yes: false, wait: self.wait }.session(&self.machines, output);
+        reset::Reset { confirmed: self.yes_delete.clone(), purge: self.purge }.run(&session, desired).await
     }
 }

@@ -1,24 +1,21 @@
 //! `kbootstrap restore`: restores the cluster from a backup, on the same machines or new ones.
 
-use std::{cell::Cell, collections::BTreeSet, path::PathBuf};
+use std::path::PathBuf;
 
 use clap::Args;
-use time::OffsetDateTime;
 
-use super::{Machines, Output, changing::Changing, confirm, open, terminal::Terminal};
+use super::{Machines, Output, changing::Changing, open};
 use crate::{
-    backup::{self, Verified},
-    engine::{Change, Connections, Desired, Failure, Quorum, Survey, ca},
+    backup,
+    engine::{
+        Failure,
+        workflows::restore::{self, Trust},
+    },
     error::{Error, ExitStatus},
     model::{
-        backup::Manifest,
-        cluster::ClusterSpec,
         name::{ClusterName, NodeName},
-        plan::Owner,
-        step::{Action, StepKind},
         timeout::Timeout,
     },
-    plan::restore,
 };
 
 /// Restore the cluster from a backup
@@ -73,178 +70,24 @@ pub struct Restore {
 
 impl Restore {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
-        let verified = backup::verify(&self.from, &self.identity).map_err(|why| failed().cause(why))?;
+        let verified =
+            backup::verify(&self.from, &self.identity).map_err(|why| Error::new("restore the cluster").cause(why))?;
         let spec = self.machines.inventory.spec()?;
-        self.is_trusted(&spec, &verified, output)?;
-        let archive = &verified.manifest;
-        self.fits(&spec, archive)?;
-        let means = open::means(&spec, &self.machines)?;
-        let mut desired = means.desired(spec);
-        let ended = self.lay(&desired, &verified, output).await?;
-        if self.plan || ended != ExitStatus::Done {
-            return Ok(ended);
-        }
-        let all = desired.scope.take();
-        desired.scope = Some(desired.spec.control_planes().map(|node| node.name.clone()).collect::<BTreeSet<_>>());
-        // Workers aren't connected to the new control planes yet, so checks that need them come last.
-        let steps = std::mem::take(&mut desired.cluster_steps);
-        let needs_workers =
-            |kind: &StepKind| matches!(kind, StepKind::Action(Action::HealthCheck | Action::CorednsSpread));
-        desired.cluster_steps = steps.iter().filter(|step| !needs_workers(&step.kind)).cloned().collect();
-        let formed = self.up(&desired, output).await?;
-        if formed != ExitStatus::Done {
-            return Ok(formed);
-        }
-        desired.scope = all;
-        desired.cluster_steps = steps;
-        self.up(&desired, output).await
-    }
-
-    /// Anyone who knows the age recipient can create an archive, and anyone with write access to the backups can plant one.
-    fn is_trusted(&self, spec: &ClusterSpec, verified: &Verified, output: &Output) -> Result<(), Failure> {
-        let Manifest { cluster, taken, node, .. } = &verified.manifest;
-        if *cluster != spec.name {
-            return Err(failed()
-                .cause(format!("the backup is from cluster {cluster}, but the inventory describes {}", spec.name))
-                .hint("check that you passed the right backup and the right inventory")
-                .exit(ExitStatus::Usage)
-                .into());
-        }
-        let said = match (&self.ca, self.skip_signature_check) {
-            (_, true) => "its signature was not checked",
-            (Some(file), false) => {
-                ca::check(verified, &ca::of_file(file)?)?;
-                "signed by the cluster's CA"
-            }
-            (None, false) => {
-                ca::check(verified, &spec.ca)?;
-                "signed by the cluster's CA"
-            }
+        let session = Changing { plan: self.plan, yes: false, wait: self.wait }.session(&self.machines, output);
+        let trust = match &self.ca {
+            Some(file) => Trust::File(file),
+            None if self.skip_signature_check => Trust::Anyone,
+            None => Trust::Inventory,
         };
-        let age = backup::age(verified.manifest.age(OffsetDateTime::now_utc().unix_timestamp()));
-        output.say(&format!("The backup is from cluster {cluster}, taken {taken} on {node} ({age} ago); {said}."));
-        Ok(())
-    }
-
-    /// Refuses a backup that this inventory can't start from, and one whose old control planes may still run.
-    fn fits(&self, spec: &ClusterSpec, archive: &Manifest) -> Result<(), Error> {
-        let refused = |cause: String| failed().cause(cause).exit(ExitStatus::Usage);
-        let version = archive.kubernetes;
-        let (now, then) = (spec.kubernetes().minor(), version.minor());
-        if now != then && now != then + 1 {
-            return Err(refused(format!(
-                "the backup is from Kubernetes {version}, but the inventory has {}",
-                spec.kubernetes()
-            ))
-            .hint("set the version of the backup in the inventory, restore, then upgrade"));
-        }
-        if let Some((key, stored, wanted)) = restore::other_value(spec, archive) {
-            return Err(refused(format!("{key} is {stored:?} in the backup, but {wanted:?} in the inventory"))
-                .hint("the data of etcd works only with the value of the backup: set it in the inventory"));
-        }
-        if !archive.keys.is_empty() && spec.encryption.is_none() {
-            return Err(refused(format!(
-                "the backup has Secrets encrypted with {}, and the inventory has no [encryption]",
-                archive.keys.join(", ").escape_debug()
-            ))
-            .hint(
-                "API servers need the key to read them: set [encryption] provider = \"secretbox\" in the inventory",
-            ));
-        }
-        let left = restore::not_destroyed(spec, archive, &self.destroyed);
-        if !left.is_empty() {
-            let names: Vec<String> =
-                left.iter().map(|machine| format!("{} ({})", machine.name, machine.address)).collect();
-            let options: Vec<String> = left.iter().map(|machine| format!("--destroyed {}", machine.name)).collect();
-            return Err(refused(format!(
-                "the backup has control planes that aren't in the inventory with the same address: {}",
-                names.join(", ")
-            ))
-            .hint(format!(
-                "if they still run, they act as the same cluster: power them off for good, then pass {}",
-                options.join(" ")
-            )));
-        }
-        Ok(())
-    }
-
-    /// Moves the old state aside, and copies the archive to the first control plane.
-    async fn lay(&self, desired: &Desired, verified: &Verified, output: &Output) -> Result<ExitStatus, Failure> {
-        let laid = Cell::new(false);
-        let look = async |open: Connections, keep: bool| -> Result<Survey, Failure> {
-            let mut survey = desired.survey(open, keep).await;
-            survey.plan = restore::build(&restore::Restoring {
-                spec: &survey.spec,
-                observations: &survey.observations,
-                usual: &survey.plan,
-                steps: &desired.steps,
-                archive: &verified.manifest,
-                laid: laid.get(),
-            });
-            Ok(survey)
+        let restore = restore::Restore {
+            backup: &verified,
+            identity: &self.identity,
+            trust,
+            destroyed: &self.destroyed,
+            confirmed: self.yes_restore.as_ref(),
         };
-        let before = async |survey: &Survey| -> Result<(), Failure> {
-            self.confirm(&desired.spec)?;
-            let signer = verified.signer.as_slice();
-            if !signer.iter().any(|signer| desired.ca.borrow().contains(signer)) {
-                let operator = Terminal { output, inventory: &self.machines.inventory, yes: true };
-                ca::replace(&self.machines.inventory, desired, signer, &operator);
-            }
-            let first = desired.spec.control_planes().next().expect("an inventory has a control plane");
-            let connection = &survey.connections[&first.name];
-            let bar = output.progress();
-            let told = |here, all| bar.show(here, all);
-            backup::lay(connection.as_ref(), verified, &self.identity, told)
-                .await
-                .map_err(|why| failed().node(&first.name).cause(why))?;
-            bar.end();
-            laid.set(true);
-            Ok(())
-        };
-        self.change(desired, output, Quorum::Reachable).run(look, before, || Ok(())).await
+        let checked = restore.check(&session, &spec)?;
+        let desired = open::means(&spec, &self.machines)?.desired(spec);
+        checked.run(&session, desired).await
     }
-
-    async fn up(&self, desired: &Desired, output: &Output) -> Result<ExitStatus, Failure> {
-        let look = async |open: Connections, keep: bool| {
-            let mut survey = desired.survey(open, keep).await;
-            // The plan may contain a worker outside of the scope: the witness, which is observed with the control planes.
-            let is_in = |name: &NodeName| desired.scope.as_ref().is_none_or(|scope| scope.contains(name));
-            survey.plan.chains.retain(|chain| match &chain.owner {
-                Owner::Node(name) => is_in(name),
-                Owner::Cluster => true,
-            });
-            Ok(survey)
-        };
-        self.change(desired, output, Quorum::Majority).run(look, async |_| Ok(()), || Ok(())).await
-    }
-
-    fn change<'a>(&'a self, desired: &'a Desired, output: &'a Output, quorum: Quorum) -> Change<'a> {
-        // `confirm` asks for the cluster's name instead.
-        let changing = Changing { plan: self.plan, yes: true, wait: self.wait };
-        Change {
-            quorum,
-            needs_cluster: quorum == Quorum::Majority,
-            // The backup's nodes may now be other machines with other addresses.
-            changes_keys: &["cluster.ca-sha256", "node.name", "node.role", "node.node-ip"],
-            ..changing.change("restore", &self.machines, desired, output)
-        }
-    }
-
-    fn confirm(&self, spec: &ClusterSpec) -> Result<(), Error> {
-        match &self.yes_restore {
-            Some(given) if *given == spec.name => Ok(()),
-            Some(given) => Err(failed()
-                .cause(format!("the cluster is {}, not {given}; nothing was changed", spec.name))
-                .exit(ExitStatus::Usage)),
-            None => {
-                let name = spec.name.as_str();
-                let cluster = confirm::cluster(name, spec, &self.machines.inventory);
-                confirm::by_name("restore the cluster", "--yes-restore", name, &cluster)
-            }
-        }
-    }
-}
-
-fn failed() -> Error {
-    Error::new("restore the cluster")
 }

@@ -12,12 +12,13 @@ use tokio::{signal, sync::mpsc::UnboundedReceiver};
 use super::{Format, Output, confirm, runs};
 use crate::{
     engine::{
-        Failure, Operator, Survey,
+        Approval, Failure, Operator, Survey,
         run::{Report, Stop, forecast, journal::Journal},
     },
     error::{Error, ExitStatus},
     exec::Holder,
     model::{
+        cluster::ClusterSpec,
         event::Stamped,
         name::NodeName,
         observe::Observation,
@@ -36,8 +37,6 @@ static INTERRUPTED: AtomicBool = AtomicBool::new(false);
 pub struct Terminal<'a> {
     pub output: &'a Output,
     pub inventory: &'a Path,
-    /// Skip all questions.
-    pub yes: bool,
 }
 
 impl Operator for Terminal<'_> {
@@ -71,23 +70,23 @@ impl Operator for Terminal<'_> {
 
     /// Asks before changing machines that aren't in a cluster yet, since an address may be wrong, and before any disruption.
     /// Without a terminal, both need `--yes`.
-    fn confirm(&self, survey: &Survey, named: Option<&NodeName>) -> Result<(), Error> {
+    fn confirm(&self, survey: &Survey, plan: &Plan, approval: Approval, named: Option<&NodeName>) -> Result<(), Error> {
         if INTERRUPTED.load(Ordering::Relaxed) {
             let error = Error::new("continue").cause("interrupted").exit(ExitStatus::Interrupted);
             return Err(error.hint("run the same command again to continue"));
         }
-        let new = new_machines(survey, named);
-        let disrupted = disruptions(survey);
-        if self.yes || new.is_empty() && disrupted.is_empty() {
+        let new = new_machines(survey, plan, named);
+        let disrupted = disruptions(plan);
+        if approval == Approval::Given || new.is_empty() && disrupted.is_empty() {
             return Ok(());
         }
         let mut lines = vec![confirm::cluster(survey.spec.name.as_str(), &survey.spec, self.inventory)];
         if !new.is_empty() {
             lines.push(format!("These machines aren't part of a cluster yet, and will be changed: {}", new.join(", ")));
         }
-        if let Some(seconds) = expected(&survey.plan) {
+        if let Some(seconds) = expected(plan) {
             lines.push(format!("An earlier run like this took about {}.", forecast::about(seconds)));
-        } else if survey.plan.founds() {
+        } else if plan.founds() {
             lines.push("Creating a cluster takes about two minutes, or longer if downloads are slow.".to_owned());
         }
         if !disrupted.is_empty() {
@@ -106,10 +105,19 @@ impl Operator for Terminal<'_> {
             match print::ask(&question).to_lowercase().as_str() {
                 "y" | "yes" => return Ok(()),
                 // Requested, so it's shown even with --quiet.
-                "d" => print::talk(&ui::plan_tree(&survey.plan, self.output.paint_messages(), Detail::Changes)),
+                "d" => print::talk(&ui::plan_tree(plan, self.output.paint_messages(), Detail::Changes)),
                 _ => return Err(refused("not confirmed; nothing was changed").exit(ExitStatus::Interrupted)),
             }
         }
+    }
+
+    fn confirm_by_name(&self, attempted: &str, option: &str, name: &str, spec: &ClusterSpec) -> Result<(), Error> {
+        confirm::by_name(attempted, option, name, &confirm::cluster(name, spec, self.inventory))
+    }
+
+    fn progress(&self) -> Box<dyn Fn(u64, u64)> {
+        let bar = self.output.progress();
+        Box::new(move |done, all| bar.show(done, all))
     }
 
     fn follow(
@@ -170,7 +178,7 @@ impl Operator for Terminal<'_> {
 
 /// The machines that join a cluster in this plan, with their addresses. A machine with a cluster's identity was confirmed in an
 /// earlier run.
-fn new_machines(survey: &Survey, named: Option<&NodeName>) -> Vec<String> {
+fn new_machines(survey: &Survey, plan: &Plan, named: Option<&NodeName>) -> Vec<String> {
     let is_new = |name: &NodeName| match survey.observations.get(name) {
         Some(Observation::Seen(seen)) => {
             let kubernetes = &seen.facts.kubernetes;
@@ -178,7 +186,7 @@ fn new_machines(survey: &Survey, named: Option<&NodeName>) -> Vec<String> {
         }
         _ => false,
     };
-    let changed = survey.plan.chains.iter().filter(|chain| chain.items.iter().any(|item| item.verdict.is_change()));
+    let changed = plan.chains.iter().filter(|chain| chain.items.iter().any(|item| item.verdict.is_change()));
     changed
         .filter_map(|chain| match &chain.owner {
             Owner::Node(name) if named != Some(name) && is_new(name) => survey.spec.node(name),
@@ -188,14 +196,12 @@ fn new_machines(survey: &Survey, named: Option<&NodeName>) -> Vec<String> {
         .collect()
 }
 
-fn disruptions(survey: &Survey) -> Vec<String> {
+fn disruptions(plan: &Plan) -> Vec<String> {
     let disrupts = |verdict: &Verdict| match verdict {
         Verdict::Change(change) => change.disrupts.clone(),
         _ => None,
     };
-    survey
-        .plan
-        .items()
+    plan.items()
         .filter_map(|(owner, item)| Some(format!("{owner}  {}: {}", item.step, disrupts(&item.verdict)?)))
         .collect()
 }

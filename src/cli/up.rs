@@ -2,15 +2,13 @@
 
 mod ready;
 
-use std::cell::{Cell, RefCell};
-
 use clap::Args;
 
-use super::{Machines, Output, changing::Changing, open, witness};
-use crate::engine::{Change, Connections, Failure, Survey};
-use crate::error::ExitStatus;
-use crate::inventory;
-use ready::Ready;
+use super::{Machines, Output, changing::Changing, open};
+use crate::{
+    engine::{Failure, Session, workflows::up},
+    error::ExitStatus,
+};
 
 /// Create the cluster, or repair it
 ///
@@ -39,28 +37,10 @@ impl Up {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
         let mut desired = open::desired_with_manifests(&self.machines)?;
         desired.spec.prune = self.prune;
-        let change =
-            Change { expect: self.expect.as_deref(), ..self.changing.change("up", &self.machines, &desired, output) };
-        // The cluster, if it's complete, and whether it wasn't before the first change.
-        let (cluster, is_news) = (RefCell::new(None), Cell::new(false));
-        let look = async |open: Connections, keep: bool| {
-            let mut survey = desired.survey(open, keep).await;
-            witness::announce(&self.machines, &mut survey);
-            *cluster.borrow_mut() = Ready::of(&survey);
-            Ok(survey)
-        };
-        let before = async |survey: &Survey| {
-            is_news.set(cluster.borrow().is_none());
-            witness::write(&self.machines, survey, output);
-            let (path, version) = (&self.machines.inventory, desired.spec.kubernetes());
-            if inventory::pin_version(path, version)? {
-                output.say(&format!("Set kubernetes = \"{version}\" in {}.", path.display()));
-            }
-            Ok(())
-        };
-        let status = change.run(look, before, || Ok(())).await?;
-        if let (ExitStatus::Done, true, Some(cluster)) = (status, is_news.get(), cluster.take()) {
-            cluster.show(&self.machines.inventory, self.changing.yes, output).await;
+        let session = Session { expect: self.expect.as_deref(), ..self.changing.session(&self.machines, output) };
+        let (status, completed) = up::run(&session, &desired).await?;
+        if let Some(cluster) = completed {
+            ready::show(&cluster, &self.machines.inventory, self.changing.yes, output).await;
         }
         Ok(status)
     }

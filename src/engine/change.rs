@@ -1,16 +1,15 @@
 //! One change of the cluster, from the first observation to the last.
 
-use std::{collections::BTreeMap, path::Path, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use tokio::time::Instant;
 
 use super::{
-    Failure, Operator, ca,
+    Desired, Failure, Keep, MayChange, Mode, Needs, Operator, Rules, Session, Survey, Workflow, ca,
     ending::{as_expected, failed_status, finished, has_refusals, left_behind, not_reached, unsatisfied},
     execute::{Connections, execute, wait_for_found},
     locks::{self, Quorum, Taking},
     run::ChainReport,
-    survey::{Desired, Survey},
 };
 use crate::{
     error::{Error, ExitStatus},
@@ -22,7 +21,7 @@ use crate::{
         name::NodeName,
         node::NodeSpec,
         observe::Observation,
-        plan::{Notice, Owner},
+        plan::{Notice, Owner, Plan},
     },
     node::etcd_takeover,
     plan::{convert, layout},
@@ -31,102 +30,75 @@ use crate::{
 /// How long to retry if the control planes answer but the cluster doesn't.
 const STARTING: Duration = Duration::from_secs(60);
 
-/// Parameters of a command that changes a cluster.
+/// One run of a workflow.
 pub struct Change<'a> {
+    pub session: &'a Session<'a>,
     pub desired: &'a Desired,
-    /// The inventory's file.
-    pub inventory: &'a Path,
-    /// The command as typed: `node add`.
-    pub command: &'static str,
     /// This run, as it appears in locks and journals.
-    pub holder: Holder,
-    pub quorum: Quorum,
-    /// Refuse to run if the cluster's state can't be determined.
-    pub needs_cluster: bool,
-    /// Show the plan without running it.
-    pub plan_only: bool,
-    /// The digest that the plan must have, if any.
-    pub expect: Option<&'a str>,
-    /// The node that the command removes or replaces. Naming it is enough confirmation.
-    pub named: Option<&'a NodeName>,
-    /// How long to wait for another run, if at all.
-    pub wait: Option<Duration>,
-    /// Keys of the inventory that are `fixed` for every command but this one.
-    pub changes_keys: &'static [&'static str],
-    pub operator: Box<dyn Operator + 'a>,
+    holder: Holder,
+    operator: &'a dyn Operator,
 }
 
-impl Change<'_> {
-    /// The command line that shows the plan.
-    fn shows(&self) -> String {
-        match self.command {
-            "up" => "kbootstrap plan".to_owned(),
-            _ => format!("{} --plan", self.holder.command),
-        }
+/// One observation, and what the workflow makes of it.
+struct Planned {
+    survey: Survey,
+    plan: Plan,
+    rules: Rules,
+}
+
+impl<'a> Change<'a> {
+    pub(super) fn new(session: &'a Session<'a>, desired: &'a Desired, holder: Holder) -> Self {
+        Self { session, desired, holder, operator: &*session.operator }
     }
 
-    /// Runs the whole change. `look` observes the cluster and makes the plan. `before` runs before the first change, `after`
-    /// when the machines are in the wanted state.
-    ///
-    /// # Errors
-    /// What prevents the change, or what failed.
-    pub async fn run(
-        &self,
-        look: impl AsyncFn(Connections, bool) -> Result<Survey, Failure>,
-        before: impl AsyncFnOnce(&Survey) -> Result<(), Failure>,
-        after: impl FnOnce() -> Result<(), Failure>,
-    ) -> Result<ExitStatus, Failure> {
-        let look = async |open: Connections, keep: bool| -> Result<Survey, Failure> {
-            let mut survey = look(open, keep).await?;
-            // A cluster that is being deleted doesn't have to match the inventory.
-            if self.quorum == Quorum::Majority {
-                survey.refuse_changed_keys(self.desired, self.inventory, self.changes_keys);
-            }
-            Ok(survey)
-        };
-        let mut survey = self.settled(&look).await?;
-        if survey.plan.settling {
-            survey = self.come_up(survey, &look).await?;
+    pub(super) async fn run(&self, workflow: &mut impl Workflow) -> Result<ExitStatus, Failure> {
+        let mut now = self.settled(workflow).await?;
+        if now.plan.settling {
+            now = self.come_up(now, workflow).await?;
         }
-        if self.plan_only {
-            return self.show(&survey);
+        if self.session.mode == Mode::Show {
+            return self.show(&now.plan);
         }
-        let taking = Taking::new(self.desired, &self.holder, self.wait, self.quorum, &*self.operator);
-        match locks::holder_seen(&survey) {
+        let taking = Taking::new(self.desired, &self.holder, self.session.wait, now.rules.quorum, self.operator);
+        match locks::holder_seen(&now.survey) {
             // Another run's unfinished work would look like problems, so the plan isn't checked.
-            Some((node, by)) if self.wait.is_none() => return Err(locks::held(node, &by).into()),
+            Some((node, by)) if self.session.wait.is_none() => return Err(locks::held(node, &by).into()),
             Some(_) => {}
             // The same is true for work left running by an interrupted run, which is waited for below.
-            None if is_at_work(&survey) => {}
+            None if is_at_work(&now.survey) => {}
             None => {
-                self.can_begin(&survey)?;
-                if !survey.plan.has_changes() {
-                    return self.nothing_to_do(&survey, before, after).await;
+                self.can_begin(&now)?;
+                if !now.plan.has_changes() {
+                    return self.nothing_to_do(&now, workflow).await;
                 }
             }
         }
         // Observe again once locked: another run may have changed something, or the plan may now need more locks.
         let mut locks = Locks::default();
-        while taking.take(&mut survey, &mut locks).await? {
-            let was_at_work = is_at_work(&survey);
-            wait_for_found(&survey, &*self.operator).await?;
-            survey = look(survey.connections, true).await?;
-            if was_at_work || survey.plan.settling {
-                survey = self.come_up(survey, &look).await?;
+        while taking.take(&mut now.survey, &now.plan, &mut locks).await? {
+            let was_at_work = is_at_work(&now.survey);
+            wait_for_found(&now.survey, self.operator).await?;
+            now = self.look(workflow, now.survey.connections, Keep::All).await?;
+            if was_at_work || now.plan.settling {
+                now = self.come_up(now, workflow).await?;
             }
-            self.can_begin(&survey)?;
-            if !survey.plan.has_changes() {
-                return self.nothing_to_do(&survey, before, after).await;
+            self.can_begin(&now)?;
+            if !now.plan.has_changes() {
+                return self.nothing_to_do(&now, workflow).await;
             }
         }
-        self.operator.preview(&survey.plan);
-        self.operator.confirm(&survey, self.named)?;
-        before(&survey).await?;
-        let unknown = !survey.plan.unknown().is_empty();
-        let plan = survey.plan.clone();
+        self.operator.preview(&now.plan);
+        self.operator.confirm(&now.survey, &now.plan, self.session.approval, now.rules.named.as_ref())?;
+        workflow.before(self, &now.survey, &now.plan).await?;
+        self.apply(now, locks, workflow).await
+    }
+
+    /// Runs a confirmed plan, and checks the result. The locks are held until the end.
+    async fn apply(&self, now: Planned, locks: Locks, workflow: &mut impl Workflow) -> Result<ExitStatus, Failure> {
+        let Planned { survey, plan, rules } = now;
         let locks = Arc::new(locks);
         let (report, connections) =
-            execute(self.desired, survey, &self.holder, Arc::clone(&locks), &*self.operator).await?;
+            execute(self.desired, survey, plan.clone(), &self.holder, Arc::clone(&locks), self.operator).await?;
         self.operator.summarise(&report);
         for line in left_behind(&plan, &report) {
             self.operator.say(&line);
@@ -136,46 +108,60 @@ impl Change<'_> {
             // Every machine is in the wanted state, even if the cluster as a whole isn't healthy yet. For a named node, only
             // that node counts.
             let well = |chain: &ChainReport| matches!(chain.outcome, Outcome::Satisfied | Outcome::Changed);
-            let done = match self.named {
+            let done = match &rules.named {
                 Some(name) => report.chains.iter().any(|chain| chain.owner == Owner::Node(name.clone()) && well(chain)),
                 None => report.chains.iter().all(|chain| chain.owner == Owner::Cluster || well(chain)),
             };
             if done {
-                after()?;
+                workflow.after(self)?;
             }
             // Without the CA in the inventory, no backup could be restored.
             if self.desired.ca.borrow().is_empty()
-                && let Ok(survey) = look(connections, false).await
+                && let Ok(last) = self.look(workflow, connections, Keep::ControlPlanes).await
             {
-                self.write_down_ca(&survey);
+                self.write_down_ca(&last.survey);
             }
             return Ok(failed_status(&report));
         }
-        let survey = look(connections, false).await?;
-        let left = unsatisfied(&survey.plan);
+        let last = self.look(workflow, connections, Keep::ControlPlanes).await?;
+        let left = unsatisfied(&last.plan);
         if !left.is_empty() {
-            self.operator.preview(&survey.plan);
-            return Err(not_reached(&left).hint(format!("`{}` shows the differences", self.shows())).into());
+            self.operator.preview(&last.plan);
+            let hint = format!("`{}` shows the differences", self.session.plan_command);
+            return Err(not_reached(&left).hint(hint).into());
         }
-        after()?;
-        self.write_down_ca(&survey);
+        workflow.after(self)?;
+        self.write_down_ca(&last.survey);
         drop(locks);
-        Ok(if unknown { ExitStatus::Partial } else { ExitStatus::Done })
+        Ok(if plan.unknown().is_empty() { ExitStatus::Done } else { ExitStatus::Partial })
+    }
+
+    /// Observes once, and lets the workflow plan.
+    async fn look(&self, workflow: &mut impl Workflow, open: Connections, keep: Keep) -> Result<Planned, Failure> {
+        let survey = self.desired.observe(open, keep).await;
+        let mut plan = workflow.plan(self, &survey).await?;
+        let rules = workflow.rules();
+        // A cluster that is being deleted doesn't have to match the inventory.
+        if rules.quorum == Quorum::Majority {
+            plan = self.desired.unless_keys_changed(plan, &survey, self.session.inventory, rules.may_change);
+        }
+        Ok(Planned { survey, plan, rules })
     }
 
     /// Observes everything. If all control planes answer but the cluster doesn't, it retries for a minute: after a reboot or an
     /// interrupted init, the API server is probably starting.
-    async fn settled(
-        &self,
-        look: &impl AsyncFn(Connections, bool) -> Result<Survey, Failure>,
-    ) -> Result<Survey, Failure> {
+    async fn settled(&self, workflow: &mut impl Workflow) -> Result<Planned, Failure> {
         let end = Instant::now() + STARTING;
-        let mut survey = look(BTreeMap::new(), !self.plan_only).await?;
+        let keep = match self.session.mode {
+            Mode::Show => Keep::ControlPlanes,
+            Mode::Run => Keep::All,
+        };
+        let mut now = self.look(workflow, Connections::new(), keep).await?;
         let mut said = false;
-        while let (Cluster::Unknown { reason }, true) = (&survey.cluster, self.needs_cluster) {
-            let seen = |node: &NodeSpec| matches!(survey.observations.get(&node.name), Some(Observation::Seen(_)));
+        while let (Cluster::Unknown { reason }, Needs::Cluster) = (&now.survey.cluster, now.rules.needs) {
+            let seen = |node: &NodeSpec| matches!(now.survey.observations.get(&node.name), Some(Observation::Seen(_)));
             // Another run may be why the cluster doesn't answer.
-            let at_work = locks::holder_seen(&survey).is_some() || is_at_work(&survey);
+            let at_work = locks::holder_seen(&now.survey).is_some() || is_at_work(&now.survey);
             if at_work || Instant::now() >= end || !self.desired.spec.control_planes().all(seen) {
                 break;
             }
@@ -185,35 +171,30 @@ impl Change<'_> {
                 said = true;
             }
             tokio::time::sleep(Duration::from_secs(3)).await;
-            survey = look(survey.connections, true).await?;
+            now = self.look(workflow, now.survey.connections, Keep::All).await?;
         }
-        Ok(survey)
+        Ok(now)
     }
 
     /// Retries a refused plan for a minute. Work left running by an interrupted run has just ended, and its last op may have
     /// restarted an etcd member or an API server.
-    async fn come_up(
-        &self,
-        mut survey: Survey,
-        look: &impl AsyncFn(Connections, bool) -> Result<Survey, Failure>,
-    ) -> Result<Survey, Failure> {
+    async fn come_up(&self, mut now: Planned, workflow: &mut impl Workflow) -> Result<Planned, Failure> {
         let end = Instant::now() + STARTING;
         let mut said = false;
         loop {
-            let reason = survey.plan.refusals().next().map(|(_, _, refusal)| refusal.reason.clone());
-            let Some(reason) = reason.filter(|_| Instant::now() < end) else { return Ok(survey) };
+            let reason = now.plan.refusals().next().map(|(_, _, refusal)| refusal.reason.clone());
+            let Some(reason) = reason.filter(|_| Instant::now() < end) else { return Ok(now) };
             if !said {
                 self.operator.say(&format!("the cluster may still be starting; retrying for a minute: {reason}"));
                 said = true;
             }
             tokio::time::sleep(Duration::from_secs(3)).await;
-            survey = look(survey.connections, true).await?;
+            now = self.look(workflow, now.survey.connections, Keep::All).await?;
         }
     }
 
     /// Prints the plan. The exit status tells whether it could run.
-    fn show(&self, survey: &Survey) -> Result<ExitStatus, Failure> {
-        let plan = &survey.plan;
+    fn show(&self, plan: &Plan) -> Result<ExitStatus, Failure> {
         self.operator.plan(plan)?;
         Ok(match (plan.refusals().next(), plan.unknown().is_empty()) {
             (Some(_), _) => ExitStatus::Failed,
@@ -222,9 +203,9 @@ impl Change<'_> {
         })
     }
 
-    fn can_begin(&self, survey: &Survey) -> Result<(), Failure> {
+    fn can_begin(&self, Planned { survey, plan, rules }: &Planned) -> Result<(), Failure> {
         // Only `etcd convert` can deal with a half-converted etcd. A cluster that is being deleted loses both kinds of members.
-        if self.quorum == Quorum::Majority && !self.changes_keys.contains(&"etcd.layout") {
+        if rules.quorum == Quorum::Majority && rules.may_change != MayChange::EtcdLayout {
             refuse_in_between(&survey.spec, &survey.cluster, &survey.observations)?;
             // Choosing another worker as the witness would remove the real one's etcd member.
             if let (Some(unknown), Some(_)) = (layout::unknown_witness(&survey.spec), survey.cluster.live()) {
@@ -232,12 +213,12 @@ impl Change<'_> {
             }
         }
         if let Cluster::Unknown { reason } = &survey.cluster
-            && self.needs_cluster
+            && rules.needs == Needs::Cluster
             // Refusals for other reasons are reported below.
-            && survey.plan.refusals().all(|(_, _, refusal)| refusal.reason.contains(reason.as_str()))
+            && plan.refusals().all(|(_, _, refusal)| refusal.reason.contains(reason.as_str()))
         {
             let told = |notice: &&Notice| notice.node.is_none() && notice.text.ends_with(reason.as_str());
-            survey.plan.notices.iter().filter(|notice| !told(notice)).for_each(|notice| self.operator.note(notice));
+            plan.notices.iter().filter(|notice| !told(notice)).for_each(|notice| self.operator.note(notice));
             return Err(Error::new("start")
                 .cause(format!("the cluster's state is unknown: {reason}"))
                 .hint(
@@ -246,37 +227,32 @@ impl Change<'_> {
                 )
                 .into());
         }
-        if survey.plan.refusals().next().is_some() {
-            self.notices(survey);
-            return Err(has_refusals(&survey.plan).into());
+        if plan.refusals().next().is_some() {
+            self.notices(plan);
+            return Err(has_refusals(plan).into());
         }
-        as_expected(&survey.plan, self.expect, &self.shows())?;
+        as_expected(plan, self.session.expect, &self.session.plan_command)?;
         Ok(())
     }
 
-    async fn nothing_to_do(
-        &self,
-        survey: &Survey,
-        before: impl AsyncFnOnce(&Survey) -> Result<(), Failure>,
-        after: impl FnOnce() -> Result<(), Failure>,
-    ) -> Result<ExitStatus, Failure> {
-        self.notices(survey);
-        before(survey).await?;
-        after()?;
-        self.write_down_ca(survey);
-        self.operator.unchanged(&survey.plan);
-        Ok(if survey.plan.unknown().is_empty() { ExitStatus::Done } else { ExitStatus::Partial })
+    async fn nothing_to_do(&self, now: &Planned, workflow: &mut impl Workflow) -> Result<ExitStatus, Failure> {
+        self.notices(&now.plan);
+        workflow.before(self, &now.survey, &now.plan).await?;
+        workflow.after(self)?;
+        self.write_down_ca(&now.survey);
+        self.operator.unchanged(&now.plan);
+        Ok(if now.plan.unknown().is_empty() { ExitStatus::Done } else { ExitStatus::Partial })
     }
 
     fn write_down_ca(&self, survey: &Survey) {
         if survey.cluster.live().is_some() {
             let known = self.desired.ca.borrow();
-            ca::write_down(self.inventory, &known, survey.admin_conf.as_ref(), &*self.operator);
+            ca::write_down(self.session.inventory, &known, survey.admin_conf.as_ref(), self.operator);
         }
     }
 
-    fn notices(&self, survey: &Survey) {
-        survey.plan.notices.iter().for_each(|notice| self.operator.note(notice));
+    fn notices(&self, plan: &Plan) {
+        plan.notices.iter().for_each(|notice| self.operator.note(notice));
     }
 }
 

@@ -11,11 +11,11 @@ use super::{
 use crate::{
     api::{
         Route,
-        ops::{Actions, Fleet, Setup},
+        ops::{Fleet, Setup},
     },
     error::Error,
     exec::{Holder, Link, Locks, wait_for_batches},
-    model::{event::Event, live::Cluster, name::NodeName, observe::Observation},
+    model::{event::Event, live::Cluster, name::NodeName, observe::Observation, plan::Plan},
     plan,
 };
 
@@ -42,6 +42,7 @@ pub type Connections = BTreeMap<NodeName, Arc<dyn crate::transport::Effect>>;
 pub async fn execute(
     desired: &Desired,
     survey: Survey,
+    plan: Plan,
     holder: &Holder,
     locks: Arc<Locks>,
     operator: &dyn Operator,
@@ -52,12 +53,12 @@ pub async fn execute(
         run: holder.run.clone(),
         command: holder.command.clone(),
         cluster: desired.spec.name.to_string(),
-        plan: survey.plan.digest(),
+        plan: plan.digest(),
         operator: holder.operator.clone(),
         unix: time::OffsetDateTime::now_utc().unix_timestamp().unsigned_abs(),
     });
     let stop = Stop::default();
-    let following = tokio::spawn(operator.follow(holder, &survey.plan, received, stop.clone())?);
+    let following = tokio::spawn(operator.follow(holder, &plan, received, stop.clone())?);
     let links: Fleet = desired
         .targets
         .iter()
@@ -66,8 +67,8 @@ pub async fn execute(
             (name.clone(), Arc::new(Link::new(Arc::clone(&desired.connector), target.clone(), connection)))
         })
         .collect();
-    let actions = Actions::new(Arc::clone(&desired.connector), setup(desired, &survey, links.clone()));
-    let run = Run { id: holder.run.clone(), plan: survey.plan, locks, links, actions: Arc::new(actions), events, stop };
+    let actions = desired.backend.ops(desired, setup(desired, &survey, links.clone()));
+    let run = Run { id: holder.run.clone(), plan, locks, links, actions, events, stop };
     let report = run.execute().await;
     // Dropping the run closes the queue. Then the remaining events are shown and written.
     drop(run);

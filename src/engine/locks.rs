@@ -18,15 +18,16 @@ use crate::{
         live::Cluster,
         name::NodeName,
         observe::{Observation, facts},
-        plan::Owner,
+        plan::{Owner, Plan},
     },
     transport::Effect,
 };
 
 /// How many etcd voters must be locked.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Quorum {
     /// More than half, so no other run can do the same.
+    #[default]
     Majority,
     /// All that can be reached, for deleting a cluster.
     Reachable,
@@ -64,7 +65,7 @@ impl<'a> Taking<'a> {
     ///
     /// # Errors
     /// Another run holds a lock, or too few voters can be locked.
-    pub async fn take(&self, survey: &mut Survey, locks: &mut Locks) -> Result<bool, Error> {
+    pub async fn take(&self, survey: &mut Survey, plan: &Plan, locks: &mut Locks) -> Result<bool, Error> {
         let before = locks.count();
         let voters = voters(&self.desired.spec, &survey.cluster, &survey.observations);
         let needed = match self.quorum {
@@ -98,7 +99,7 @@ impl<'a> Taking<'a> {
                 .hint(hint));
         }
         locks.require(voters.clone(), needed);
-        let mut others: Vec<NodeName> = changed(survey)
+        let mut others: Vec<NodeName> = changed(plan)
             .filter(|name| answered(name) && !voters.contains(name) && !locks.contains(name))
             .cloned()
             .collect();
@@ -177,8 +178,8 @@ pub fn holder_seen(survey: &Survey) -> Option<(&NodeName, String)> {
     })
 }
 
-fn changed(survey: &Survey) -> impl Iterator<Item = &NodeName> {
-    survey.plan.chains.iter().filter_map(|chain| match &chain.owner {
+fn changed(plan: &Plan) -> impl Iterator<Item = &NodeName> {
+    plan.chains.iter().filter_map(|chain| match &chain.owner {
         Owner::Node(name) if chain.items.iter().any(|item| item.verdict.is_change()) => Some(name),
         _ => None,
     })

@@ -4,20 +4,21 @@ use futures::future::BoxFuture;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::{
-    Failure, Survey,
+    Approval, Failure, Survey,
     run::{Report, Stop},
 };
 use crate::{
     error::Error,
     exec::Holder,
     model::{
+        cluster::ClusterSpec,
         event::Stamped,
         name::NodeName,
         plan::{Notice, Plan},
     },
 };
 
-/// Receives messages from the engine, and answers its one question.
+/// Receives messages from the engine, and answers its questions.
 pub trait Operator {
     /// Shows a message that isn't part of the result.
     fn say(&self, line: &str);
@@ -38,7 +39,17 @@ pub trait Operator {
     ///
     /// # Errors
     /// It may not.
-    fn confirm(&self, survey: &Survey, named: Option<&NodeName>) -> Result<(), Error>;
+    fn confirm(&self, survey: &Survey, plan: &Plan, approval: Approval, named: Option<&NodeName>) -> Result<(), Error>;
+
+    /// Asks for the cluster's `name` before its data is lost. `attempted` is what the command does, and `option` is its way to
+    /// give the name in advance.
+    ///
+    /// # Errors
+    /// The name wasn't given.
+    fn confirm_by_name(&self, attempted: &str, option: &str, name: &str, spec: &ClusterSpec) -> Result<(), Error>;
+
+    /// Shows a transfer until the result is dropped. It's called with the bytes that are done, and with all.
+    fn progress(&self) -> Box<dyn Fn(u64, u64)>;
 
     /// Follows a run until its events end. `stop` lets every node finish its current op.
     ///

@@ -1,24 +1,26 @@
 //! Only the checks that a run makes before its first change.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::sync::Arc;
 
 use futures::future::join_all;
 
-use super::{Connections, Desired, Survey, run::probe};
+use super::{Connections, Desired, Keep, run::probe};
 use crate::{
     exec::Link,
     model::{
         plan::{Chain, Item, Notice, Owner, Plan, Refusal, Verdict},
         step::StepKind,
     },
+    plan,
 };
 
 impl Desired {
     /// The preflight checks of all nodes, each satisfied, refused or unknown. Changes nothing.
     pub async fn preflight(&self) -> Plan {
-        let Survey { mut plan, connections, .. } = self.survey(BTreeMap::new(), true).await;
+        let survey = self.observe(Connections::new(), Keep::All).await;
+        let mut plan = plan::build(&self.input(&survey));
         plan.chains.retain(|chain| chain.owner != Owner::Cluster);
-        let remarks = join_all(plan.chains.iter_mut().map(|chain| self.check(chain, &connections))).await;
+        let remarks = join_all(plan.chains.iter_mut().map(|chain| self.check(chain, &survey.connections))).await;
         plan.notices.extend(remarks.into_iter().flatten());
         plan
     }

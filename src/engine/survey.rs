@@ -1,55 +1,38 @@
-//! One observation of everything: each node with one script, then the API. The plan follows from it.
+//! One observation of everything: each node with one script, then the API.
 
 use std::{
-    cell::RefCell,
     collections::{BTreeMap, BTreeSet},
-    path::Path,
     sync::Arc,
     time::{Duration, Instant},
 };
 
 use futures::future::join_all;
 
-use super::ca;
+use super::{Connections, Desired, ca};
 use crate::{
-    api::{self, AdminConf, Answer, KubeError, Link, Route, Sight},
+    api::{self, AdminConf, Answer, KubeError, Link, Sight},
     cluster,
     gather::{self, Ask, Gathered, Looked},
     model::{
-        ca::CaDigest,
         cluster::ClusterSpec,
+        drain::NodePod,
         etcd::EtcdLayout,
         live::Cluster,
         name::NodeName,
         node::NodeSpec,
         observe::{Observation, Read},
-        plan::Plan,
-        rolling::{RollTerms, Rolling},
-        ssh::SshTarget,
-        step::Step,
+        rolling::Rolling,
     },
-    node,
-    plan::{self, fixed},
-    playbook::Playbook,
-    shell,
-    transport::{Connector, Effect},
+    node, plan,
 };
 
-/// The wanted state, and how to reach its machines. It's the same for all observations of a command.
-pub struct Desired {
-    pub spec: ClusterSpec,
-    /// The trusted CAs of the cluster. If there are none yet, any is accepted.
-    pub ca: RefCell<Vec<CaDigest>>,
-    pub connector: Arc<dyn Connector>,
-    pub targets: BTreeMap<NodeName, SshTarget>,
-    pub steps: BTreeMap<NodeName, Vec<Step>>,
-    pub cluster_steps: Vec<Step>,
-    /// The nodes to observe and plan for, including all control planes; `None` means all nodes.
-    pub scope: Option<BTreeSet<NodeName>>,
-    /// The node that is being removed. Its API server is asked last.
-    pub leaving: Option<NodeName>,
-    /// Whether to plan a rolling update for changes that need one.
-    pub rolls: bool,
+/// Which new connections stay open after an observation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Keep {
+    /// For requests to the API, which saves a second handshake.
+    ControlPlanes,
+    /// For a run that follows.
+    All,
 }
 
 /// The result of one observation.
@@ -58,9 +41,8 @@ pub struct Survey {
     pub spec: ClusterSpec,
     pub observations: BTreeMap<NodeName, Observation>,
     pub cluster: Cluster,
-    pub plan: Plan,
     /// Connections that are still open.
-    pub connections: BTreeMap<NodeName, Arc<dyn Effect>>,
+    pub connections: Connections,
     /// The administrator's credentials, if a control plane has them.
     pub admin_conf: Option<AdminConf>,
 }
@@ -72,46 +54,9 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// the node.
 const KEEP: usize = 100;
 
-impl Survey {
-    /// If a `fixed` key of the inventory differs from the running cluster, replaces the plan with that refusal. `except` lists
-    /// the keys that the command itself changes.
-    pub fn refuse_changed_keys(&mut self, desired: &Desired, inventory: &Path, except: &[&str]) {
-        let inventory = shell::quote(&inventory.display().to_string());
-        let terms = fixed::Terms { inventory: &inventory, except, leaving: desired.leaving.as_ref() };
-        let conflicts = fixed::conflicts(&desired.input(self), &terms);
-        if !conflicts.is_empty() {
-            self.plan = fixed::refuse(conflicts, std::mem::take(&mut self.plan.notices));
-        }
-    }
-}
-
 impl Desired {
-    /// Combines a cluster with the steps of a playbook. `targets` has the SSH settings of each node.
-    pub fn new(
-        spec: ClusterSpec,
-        playbook: &Playbook,
-        connector: Arc<dyn Connector>,
-        targets: BTreeMap<NodeName, SshTarget>,
-    ) -> Self {
-        let steps = spec.nodes.iter().map(|node| (node.name.clone(), plan::expand::node_steps(playbook, &spec, node)));
-        let steps = steps.collect();
-        let cluster_steps = plan::expand::cluster_steps(playbook, &spec);
-        Self {
-            ca: RefCell::new(spec.ca.clone()),
-            connector,
-            targets,
-            steps,
-            cluster_steps,
-            scope: None,
-            leaving: None,
-            rolls: false,
-            spec,
-        }
-    }
-
-    /// Observes all nodes and the cluster, over the open connections or new ones.
-    pub async fn survey(&self, open: BTreeMap<NodeName, Arc<dyn Effect>>, keep: bool) -> Survey {
-        let keep = keep && self.nodes().count() <= KEEP;
+    pub(super) async fn survey(&self, open: Connections, keep: Keep) -> Survey {
+        let keep = if self.nodes().count() <= KEEP { keep } else { Keep::ControlPlanes };
         let gathered = self.gather(self.nodes(), open, keep).await;
         let mut observations = BTreeMap::new();
         let mut connections = BTreeMap::new();
@@ -161,58 +106,30 @@ impl Desired {
             }
             spec = plan::layout::settled(&self.spec, &cluster, &observations);
         }
-        let mut survey = Survey { spec, observations, cluster, plan: Plan::default(), connections, admin_conf };
-        survey.plan = match self.roll(&survey).await {
-            Some(roll) => roll,
-            None => plan::build(&self.input(&survey)),
-        };
-        survey
+        Survey { spec, observations, cluster, connections, admin_conf }
     }
 
-    /// The input for a plan.
-    pub fn input<'a>(&'a self, survey: &'a Survey) -> plan::Input<'a> {
-        plan::Input {
-            spec: &survey.spec,
-            steps: &self.steps,
-            cluster_steps: &self.cluster_steps,
-            observations: &survey.observations,
-            cluster: &survey.cluster,
-        }
-    }
-
-    /// The nodes in scope, in the inventory's order.
-    fn nodes(&self) -> impl Iterator<Item = &NodeSpec> {
-        self.spec.nodes.iter().filter(|node| self.scope.as_ref().is_none_or(|scope| scope.contains(&node.name)))
-    }
-
-    /// The plan of a rolling update, if one is needed.
-    async fn roll(&self, survey: &Survey) -> Option<Plan> {
-        let base = self.input(survey);
-        if !self.rolls || !plan::upgrade::is_due(&base) {
-            return None;
-        }
-        let rolling = self
-            .rolling(survey)
-            .await
-            .inspect_err(|error| tracing::warn!("can't plan a rolling update: {error}"))
-            .ok()?;
-        plan::upgrade::build(&plan::upgrade::Input { base, rolling: &rolling, terms: RollTerms::default(), later: &[] })
-    }
-
-    /// What a rolling update also needs to know about the cluster.
-    ///
-    /// # Errors
-    /// A request to the API failed.
-    pub async fn rolling(&self, survey: &Survey) -> Result<Rolling, KubeError> {
+    pub(super) async fn ask_rolling(&self, survey: &Survey) -> Result<Rolling, KubeError> {
         let Some(conf) = &survey.admin_conf else { return Err(KubeError::Unreachable { tried: Vec::new() }) };
         ask_patiently(Arc::new(self.link()), conf, async |client| api::rolling(&client).await).await
+    }
+
+    /// The request goes through a control plane that stays, if one is connected.
+    pub(super) async fn ask_pods(&self, survey: &Survey, leaving: &NodeName) -> Result<Vec<NodePod>, KubeError> {
+        let Some(conf) = &survey.admin_conf else { return Err(KubeError::Unreachable { tried: Vec::new() }) };
+        let link = Arc::new(self.link());
+        let stays = |name: &NodeName| name != leaving && self.spec.node(name).is_some_and(NodeSpec::is_control_plane);
+        if let Some((name, connection)) = survey.connections.iter().find(|(name, _)| stays(name)) {
+            link.adopt(name, Some(Arc::clone(connection))).await;
+        }
+        ask_patiently(link, conf, async |client| api::node_pods(&client, leaving).await).await
     }
 
     async fn gather<'a>(
         &self,
         nodes: impl Iterator<Item = &'a NodeSpec>,
-        mut open: BTreeMap<NodeName, Arc<dyn Effect>>,
-        keep: bool,
+        mut open: Connections,
+        keep: Keep,
     ) -> BTreeMap<NodeName, Gathered> {
         let mut looks = Vec::new();
         let mut targets = Vec::new();
@@ -226,12 +143,11 @@ impl Desired {
                     let Looked { observation, secrets } = gather::look(connection.as_ref(), &ask).await;
                     (node.name.clone(), Gathered { observation, secrets, connection: Some(connection) })
                 }),
-                // The connection to a control plane is kept for requests to the API, which saves a second handshake.
                 None => targets.push(gather::Target {
                     name: node.name.clone(),
                     ssh: self.targets[&node.name].clone(),
                     ask,
-                    keep: keep || node.is_control_plane(),
+                    keep: keep == Keep::All || node.is_control_plane(),
                 }),
             }
         }
@@ -239,14 +155,6 @@ impl Desired {
             tokio::join!(join_all(looks), gather::observe(Arc::clone(&self.connector), targets));
         gathered.extend(looked);
         gathered
-    }
-
-    /// A link to the API through any control plane.
-    pub fn link(&self) -> Link {
-        let route = |node: &NodeSpec| Route { node: node.name.clone(), target: self.targets[&node.name].clone() };
-        let mut routes: Vec<Route> = self.spec.control_planes().map(route).collect();
-        routes.sort_by_key(|route| self.leaving.as_ref() == Some(&route.node));
-        Link::new(Arc::clone(&self.connector), routes)
     }
 }
 

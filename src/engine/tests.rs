@@ -4,36 +4,44 @@ use std::{
     cell::RefCell,
     collections::{BTreeMap, VecDeque},
     path::Path,
+    rc::Rc,
     sync::{Arc, Mutex},
 };
 
-use futures::{FutureExt, future::BoxFuture};
+use futures::{
+    FutureExt,
+    future::{BoxFuture, LocalBoxFuture},
+};
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::{
-    run::{Report, Stop},
+    run::{Ops, Report, Stop},
     *,
 };
 use crate::{
+    api::ops::Setup,
     error::{Error, ExitStatus},
     exec::{Holder, NOT_LOCKED},
     model::{
         cluster::ClusterSpec,
+        drain::NodePod,
         event::{Event, Outcome, Stamped},
         facts::{Etcd, EtcdMember},
         live::Cluster,
         manifest::SetChange,
         name::NodeName,
+        node::NodeSpec,
         observe::{Observation, Seen},
         op::{ClusterOp, Op, Work},
         plan::{Chain, Change as Changes, Gate, Item, Notice, Owner, Plan, Refusal, Verdict},
+        rolling::Rolling,
         ssh::SshTarget,
         step::StepId,
     },
     playbook,
     step::testing,
     transport::{
-        FollowEvent,
+        Connector, FollowEvent,
         fake::{FakeConnector, FakeNode, says},
     },
 };
@@ -67,9 +75,18 @@ impl Operator for &Recorder {
         self.say("preview");
     }
 
-    fn confirm(&self, _: &Survey, _: Option<&NodeName>) -> Result<(), Error> {
+    fn confirm(&self, _: &Survey, _: &Plan, _: Approval, _: Option<&NodeName>) -> Result<(), Error> {
         self.say("confirm");
         if self.refuses { Err(Error::new("change the machines").exit(ExitStatus::Interrupted)) } else { Ok(()) }
+    }
+
+    fn confirm_by_name(&self, attempted: &str, _: &str, name: &str, _: &ClusterSpec) -> Result<(), Error> {
+        self.say(&format!("type {name}"));
+        if self.refuses { Err(Error::new(attempted).exit(ExitStatus::Interrupted)) } else { Ok(()) }
+    }
+
+    fn progress(&self) -> Box<dyn Fn(u64, u64)> {
+        Box::new(|_, _| {})
     }
 
     fn follow(
@@ -100,12 +117,51 @@ impl Operator for &Recorder {
     }
 }
 
-/// A cluster of `cp1` and `w1`, and the results of its observations.
+impl Recorder {
+    /// The session of `kbootstrap up` with this operator.
+    fn session<'a>(&'a self, inventory: &'a Path) -> Session<'a> {
+        Session {
+            inventory,
+            command: "kbootstrap up -f prod.toml".to_owned(),
+            plan_command: "kbootstrap plan".to_owned(),
+            mode: Mode::Run,
+            approval: Approval::Ask,
+            expect: None,
+            wait: None,
+            operator: Rc::new(self),
+        }
+    }
+}
+
+/// A cluster of `cp1` and `w1`, with the state and the plan of each observation.
 struct World {
-    desired: Desired,
-    observed: RefCell<VecDeque<(Cluster, Plan)>>,
+    connector: Arc<FakeConnector>,
+    observed: Vec<(Cluster, Plan)>,
     /// etcd's voters, as the nodes report them. Without any, these are the control planes.
     voters: &'static [&'static str],
+    needs: Needs,
+}
+
+/// Reports the states of a [`World`].
+struct States {
+    left: RefCell<VecDeque<Cluster>>,
+    voters: &'static [&'static str],
+}
+
+/// Makes the plans of a [`World`].
+struct Plans {
+    left: VecDeque<Plan>,
+    needs: Needs,
+}
+
+impl<C: Connector + 'static> Reach for Arc<C> {
+    fn connector(&self) -> Arc<dyn Connector> {
+        Arc::<C>::clone(self)
+    }
+
+    fn target(&self, node: &NodeSpec) -> SshTarget {
+        SshTarget::new(&node.name, &node.address)
+    }
 }
 
 fn spec() -> ClusterSpec {
@@ -139,55 +195,67 @@ fn refused() -> Plan {
     Plan { chains: vec![Chain { owner: Owner::Node("cp1".parse().unwrap()), items }], ..Plan::default() }
 }
 
+impl Backend for States {
+    /// As with many nodes, only the connection to the control plane stays open.
+    fn observe<'a>(
+        &'a self,
+        desired: &'a Desired,
+        mut connections: Connections,
+        _: Keep,
+    ) -> LocalBoxFuture<'a, Survey> {
+        let cluster = self.left.borrow_mut().pop_front().expect("one observation more than expected");
+        async move {
+            let cp1 = &desired.spec.nodes[0].name;
+            if let Ok(connection) = desired.connector.connect(&desired.targets[cp1]).await {
+                connections.insert(cp1.clone(), connection);
+            }
+            let member = |name: &&str| EtcdMember { name: (*name).to_owned(), ..EtcdMember::default() };
+            let mut seen = Seen::default();
+            seen.facts.kubernetes.etcd =
+                Some(Etcd { members: self.voters.iter().map(member).collect(), ..Etcd::default() });
+            let seen = |name: &NodeName| (name.clone(), Observation::Seen(Box::new(seen.clone())));
+            let observations: BTreeMap<NodeName, Observation> = desired.targets.keys().map(seen).collect();
+            Survey { spec: desired.spec.clone(), observations, cluster, connections, admin_conf: None }
+        }
+        .boxed_local()
+    }
+
+    fn rolling<'a>(&'a self, desired: &'a Desired, survey: &'a Survey) -> Asking<'a, Rolling> {
+        Real.rolling(desired, survey)
+    }
+
+    fn pods<'a>(&'a self, desired: &'a Desired, survey: &'a Survey, node: &'a NodeName) -> Asking<'a, Vec<NodePod>> {
+        Real.pods(desired, survey, node)
+    }
+
+    fn ops(&self, desired: &Desired, setup: Setup) -> Arc<dyn Ops> {
+        Real.ops(desired, setup)
+    }
+}
+
+impl Workflow for Plans {
+    fn rules(&self) -> Rules {
+        Rules { needs: self.needs, ..Rules::default() }
+    }
+
+    async fn plan(&mut self, _: &Change<'_>, _: &Survey) -> Result<Plan, Failure> {
+        Ok(self.left.pop_front().expect("each observation has a plan"))
+    }
+}
+
 impl World {
     fn new(nodes: impl IntoIterator<Item = FakeNode>, observed: impl IntoIterator<Item = (Cluster, Plan)>) -> Self {
-        let spec = spec();
-        let targets = spec.nodes.iter().map(|node| (node.name.clone(), SshTarget::new(&node.name, &node.address)));
-        let targets = targets.collect();
         let connector = Arc::new(FakeConnector::to(nodes));
-        let desired = Desired::new(spec, &playbook::builtin(), connector, targets);
-        Self { desired, observed: RefCell::new(observed.into_iter().collect()), voters: &[] }
+        Self { connector, observed: observed.into_iter().collect(), voters: &[], needs: Needs::Cluster }
     }
 
-    /// As with many nodes, only the connection to the control plane stays open.
-    async fn observe(&self, mut connections: Connections) -> Result<Survey, Failure> {
-        let (cluster, plan) = self.observed.borrow_mut().pop_front().expect("one observation more than expected");
-        let cp1 = &self.desired.spec.nodes[0].name;
-        if let Ok(connection) = self.desired.connector.connect(&self.desired.targets[cp1]).await {
-            connections.insert(cp1.clone(), connection);
-        }
-        let member = |name: &&str| EtcdMember { name: (*name).to_owned(), ..EtcdMember::default() };
-        let mut seen = Seen::default();
-        seen.facts.kubernetes.etcd =
-            Some(Etcd { members: self.voters.iter().map(member).collect(), ..Etcd::default() });
-        let seen = |name: &NodeName| (name.clone(), Observation::Seen(Box::new(seen.clone())));
-        let observations: BTreeMap<NodeName, Observation> = self.desired.targets.keys().map(seen).collect();
-        Ok(Survey { spec: self.desired.spec.clone(), observations, cluster, plan, connections, admin_conf: None })
-    }
-
-    async fn run(&self, operator: &Recorder) -> Result<ExitStatus, String> {
-        let change = Change {
-            desired: &self.desired,
-            inventory: Path::new("prod.toml"),
-            command: "up",
-            holder: Holder {
-                run: "run".to_owned(),
-                operator: "me".to_owned(),
-                command: "kbootstrap up -f prod.toml".to_owned(),
-                since: "now".to_owned(),
-            },
-            quorum: Quorum::Majority,
-            needs_cluster: true,
-            plan_only: false,
-            expect: None,
-            named: None,
-            wait: None,
-            changes_keys: &[],
-            operator: Box::new(operator),
-        };
-        let look = async |connections: Connections, _| self.observe(connections).await;
-        let ended = change.run(look, async |_| Ok(()), || Ok(())).await;
-        assert!(self.observed.borrow().is_empty(), "an observation was left out");
+    async fn run(self, operator: &Recorder) -> Result<ExitStatus, String> {
+        let (states, plans): (VecDeque<_>, VecDeque<_>) = self.observed.into_iter().unzip();
+        let backend = Rc::new(States { left: RefCell::new(states), voters: self.voters });
+        let means = Means { playbook: playbook::builtin(), reach: Box::new(self.connector), backend };
+        let mut plans = Plans { left: plans, needs: self.needs };
+        let ended = operator.session(Path::new("prod.toml")).run(&means.desired(spec()), &mut plans).await;
+        assert!(plans.left.is_empty(), "an observation was left out");
         ended.map_err(|failure| match failure {
             Failure::Error(error) => error.report(),
             Failure::Problems(_) => unreachable!("no file was read"),
@@ -362,4 +430,15 @@ async fn unreachable_api_is_retried_for_a_minute() {
     let error = world.run(&operator).await.unwrap_err();
     assert!(error.contains("connection refused"), "{error}");
     assert_eq!(operator.messages.borrow().len(), 1, "{:?}", operator.messages.borrow());
+}
+
+/// A repair over SSH must not wait for the cluster that it repairs.
+#[tokio::test]
+async fn plan_that_needs_only_the_machines_runs_although_the_state_is_unknown() {
+    let unknown = || (Cluster::Unknown { reason: "no quorum".to_owned() }, changes(&["cp1"]));
+    let node = locked("cp1").on_follow("systemd-run", frames(&DONE));
+    let world = World { needs: Needs::Machines, ..World::new([node], [unknown(), unknown(), (live(), changes(&[]))]) };
+    let operator = Recorder::default();
+    assert_eq!(world.run(&operator).await, Ok(ExitStatus::Done));
+    assert_eq!(*operator.messages.borrow(), ["preview", "confirm", "summary"]);
 }

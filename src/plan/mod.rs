@@ -15,6 +15,7 @@ pub mod renew;
 pub mod reset;
 pub mod restore;
 pub mod rotate;
+mod scope;
 mod signing_keys;
 mod turn;
 pub mod upgrade;
@@ -22,6 +23,7 @@ mod values;
 
 pub use basis::{identity, leader};
 pub use build::{Input, build};
+pub use scope::{Move, Scope};
 
 use crate::{
     model::{

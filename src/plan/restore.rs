@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use super::{after_preflight, guard, item};
 use crate::{
+    error::{Error, ExitStatus},
     model::{
         backup::{Machine, Manifest},
         cluster::{ClusterSpec, NodeSpec},
@@ -34,16 +35,58 @@ pub struct Restoring<'a> {
     pub laid: bool,
 }
 
+/// Refuses a backup that this inventory can't start from, and one whose old control planes may still run.
+///
+/// # Errors
+/// Why it doesn't fit, and what to change.
+pub fn fits(spec: &ClusterSpec, archive: &Manifest, destroyed: &[NodeName]) -> Result<(), Error> {
+    let refused = |cause: String| Error::new("restore the cluster").cause(cause).exit(ExitStatus::Usage);
+    let version = archive.kubernetes;
+    let (now, then) = (spec.kubernetes().minor(), version.minor());
+    if now != then && now != then + 1 {
+        return Err(refused(format!(
+            "the backup is from Kubernetes {version}, but the inventory has {}",
+            spec.kubernetes()
+        ))
+        .hint("set the version of the backup in the inventory, restore, then upgrade"));
+    }
+    if let Some((key, stored, wanted)) = other_value(spec, archive) {
+        return Err(refused(format!("{key} is {stored:?} in the backup, but {wanted:?} in the inventory"))
+            .hint("the data of etcd works only with the value of the backup: set it in the inventory"));
+    }
+    if !archive.keys.is_empty() && spec.encryption.is_none() {
+        return Err(refused(format!(
+            "the backup has Secrets encrypted with {}, and the inventory has no [encryption]",
+            archive.keys.join(", ").escape_debug()
+        ))
+        .hint("API servers need the key to read them: set [encryption] provider = \"secretbox\" in the inventory"));
+    }
+    let left = not_destroyed(spec, archive, destroyed);
+    if !left.is_empty() {
+        let names: Vec<String> = left.iter().map(|machine| format!("{} ({})", machine.name, machine.address)).collect();
+        let options: Vec<String> = left.iter().map(|machine| format!("--destroyed {}", machine.name)).collect();
+        return Err(refused(format!(
+            "the backup has control planes that aren't in the inventory with the same address: {}",
+            names.join(", ")
+        ))
+        .hint(format!(
+            "if they still run, they act as the same cluster: power them off for good, then pass {}",
+            options.join(" ")
+        )));
+    }
+    Ok(())
+}
+
 /// Control planes of the backup that the inventory doesn't have at their address, and that the operator hasn't declared
 /// destroyed. If they are still running, they continue as the same cluster.
-pub fn not_destroyed<'a>(spec: &ClusterSpec, archive: &'a Manifest, destroyed: &[NodeName]) -> Vec<&'a Machine> {
+fn not_destroyed<'a>(spec: &ClusterSpec, archive: &'a Manifest, destroyed: &[NodeName]) -> Vec<&'a Machine> {
     let known = |machine: &Machine| spec.control_planes().any(|node| node.address == machine.address);
     let said = |machine: &Machine| destroyed.contains(&machine.name);
     archive.control_planes.iter().filter(|machine| !known(machine) && !said(machine)).collect()
 }
 
 /// A key of the inventory that has another value in the backup's etcd: the key, that value, and the inventory's.
-pub fn other_value(spec: &ClusterSpec, archive: &Manifest) -> Option<(String, String, String)> {
+fn other_value(spec: &ClusterSpec, archive: &Manifest) -> Option<(String, String, String)> {
     let pairs =
         spec.stored().into_iter().filter_map(|(key, wanted)| Some((archive.fixed.get(&key)?.clone(), key, wanted)));
     pairs.into_iter().find(|(stored, _, wanted)| stored != wanted).map(|(stored, key, wanted)| (key, stored, wanted))

@@ -1,7 +1,5 @@
 //! `kbootstrap backup schedule`: backups that control planes take on their own.
 
-use std::{cell::RefCell, collections::BTreeSet};
-
 use clap::Args;
 use time::OffsetDateTime;
 
@@ -9,13 +7,11 @@ use super::{kept, silent};
 use crate::{
     backup,
     cli::{Format, Machines, Output, changing::Changing, open},
-    engine::{Connections, Failure, Survey},
+    engine::{Failure, workflows::schedule},
     error::{Error, ExitStatus},
     model::{
         backup::{self as wanted, Calendar},
         cluster::ClusterSpec,
-        live::Cluster,
-        name::NodeName,
     },
     ui,
 };
@@ -47,9 +43,6 @@ pub struct Schedule {
     changing: Changing,
 }
 
-/// The steps of the playbook that set up the schedule.
-const STEPS: [&str; 2] = ["packages.backup", "kubernetes.backup"];
-
 impl Schedule {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
         match self.when.is_some() || self.keep.is_some() || self.off {
@@ -79,27 +72,8 @@ impl Schedule {
         let before = draft.spec(home.as_deref())?;
         draft.schedule(self.wanted(&before)?.as_ref())?;
         let spec = draft.spec(home.as_deref())?;
-        let mut desired = open::means(&spec, &self.machines)?.desired(spec);
-        for steps in desired.steps.values_mut() {
-            steps.retain(|step| STEPS.contains(&step.id.as_str()));
-        }
-        desired.cluster_steps.clear();
-        let control_planes: BTreeSet<NodeName> = desired.spec.control_planes().map(|node| node.name.clone()).collect();
-        desired.scope = Some(control_planes);
-        let change = self.changing.change("backup schedule", &self.machines, &desired, output);
-        let draft = RefCell::new(draft);
-        let look = async |open: Connections, keep: bool| -> Result<Survey, Failure> {
-            let survey = desired.survey(open, keep).await;
-            match &survey.cluster {
-                Cluster::Absent | Cluster::HalfFormed { .. } => Err(Error::new("schedule backups")
-                    .cause("there is no cluster yet")
-                    .hint("set the schedule in the inventory, and create the cluster with `kbootstrap up`")
-                    .into()),
-                _ => Ok(survey),
-            }
-        };
-        // Saved before any change, so `up` can finish this run if it is interrupted.
-        change.run(look, async |_| Ok(draft.borrow_mut().save()?), || Ok(())).await
+        let desired = open::means(&spec, &self.machines)?.desired(spec);
+        schedule::run(&self.changing.session(&self.machines, output), desired, draft).await
     }
 
     fn wanted(&self, before: &ClusterSpec) -> Result<Option<wanted::Schedule>, Error> {

@@ -1,9 +1,6 @@
 //! `kbootstrap certs renew`: renews certificates, before or after they expire.
 
-use std::{
-    cell::Cell,
-    collections::{BTreeMap, BTreeSet},
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Args;
 use time::OffsetDateTime;
@@ -11,7 +8,7 @@ use time::OffsetDateTime;
 use super::status::{ASKED, files, script};
 use crate::{
     cli::{Machines, Output, changing::Changing, open},
-    engine::{Change, Connections, Desired, Failure, Survey},
+    engine::{Change, Desired, Failure, Needs, Rules, Survey, Workflow},
     error::ExitStatus,
     model::{
         live::Cluster,
@@ -49,28 +46,33 @@ impl Renew {
         let asks = Step { id, title, only: Only::default(), kind: StepKind::Script(script) };
         desired.steps.values_mut().for_each(|steps| *steps = vec![asks.clone()]);
         desired.cluster_steps.clear();
+        self.changing.session(&self.machines, output).run(&desired, &mut Renewal { renewed: false }).await
+    }
+}
 
-        let renewed = Cell::new(false);
-        let look = async |open: Connections, keep: bool| -> Result<Survey, Failure> {
-            let mut survey = desired.survey(open, keep).await;
-            let kubelets = unknown_kubelets(&desired, &survey);
-            let found = renew::Found { kubelets: &kubelets, renewed: renewed.get() };
-            survey.plan = renew::build(&desired.input(&survey), found);
-            if let Some(refused) = still_valid(&survey.cluster, &survey.observations) {
-                survey.plan = refused;
-            }
-            Ok(survey)
-        };
-        let before = async |_: &Survey| {
-            renewed.set(true);
-            Ok(())
-        };
-        let change = Change {
-            // The cluster is down if its certificates have expired.
-            needs_cluster: false,
-            ..self.changing.change("certs renew", &self.machines, &desired, output)
-        };
-        change.run(look, before, || Ok(())).await
+struct Renewal {
+    /// Without this, the observation after the run would plan the next renewal.
+    renewed: bool,
+}
+
+impl Workflow for Renewal {
+    /// The cluster is down if its certificates have expired.
+    fn rules(&self) -> Rules {
+        Rules { needs: Needs::Machines, ..Rules::default() }
+    }
+
+    async fn plan(&mut self, change: &Change<'_>, survey: &Survey) -> Result<Plan, Failure> {
+        if let Some(refused) = still_valid(&survey.cluster, &survey.observations) {
+            return Ok(refused);
+        }
+        let kubelets = unknown_kubelets(change.desired, survey);
+        let found = renew::Found { kubelets: &kubelets, renewed: self.renewed };
+        Ok(renew::build(&change.desired.input(survey), found))
+    }
+
+    async fn before(&mut self, _: &Change<'_>, _: &Survey, _: &Plan) -> Result<(), Failure> {
+        self.renewed = true;
+        Ok(())
     }
 }
 

@@ -1,22 +1,12 @@
 //! `kbootstrap certs rotate-ca`: replaces the cluster's CAs.
 
-use std::{collections::BTreeMap, sync::Arc};
-
 use clap::{Args, ValueEnum};
 
 use crate::{
-    api::{self, KubeError},
     cli::{Machines, Output, changing::Changing, open},
-    engine::{Connections, Desired, Failure, Survey},
+    engine::{Failure, workflows::rotate_ca},
     error::ExitStatus,
-    model::{
-        plan::Plan,
-        rotation::Trusting,
-        step::{Action, Content, LateFile, Only, Script, Step, StepId, StepKind},
-        timeout::Timeout,
-    },
-    node::rotate as look,
-    plan::rotate::{self, Pass},
+    plan::rotate,
 };
 
 /// Replace the cluster's CAs in three steps, without downtime
@@ -57,11 +47,11 @@ enum Phase {
 }
 
 impl Phase {
-    const fn is(self) -> (rotate::Phase, &'static str) {
+    const fn planned(self) -> rotate::Phase {
         match self {
-            Self::Start => (rotate::Phase::Start, "certs rotate-ca start"),
-            Self::Continue => (rotate::Phase::Continue, "certs rotate-ca continue"),
-            Self::Finish => (rotate::Phase::Finish, "certs rotate-ca finish"),
+            Self::Start => rotate::Phase::Start,
+            Self::Continue => rotate::Phase::Continue,
+            Self::Finish => rotate::Phase::Finish,
         }
     }
 
@@ -81,92 +71,17 @@ impl Phase {
 
 impl RotateCa {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
-        let mut desired = open::desired(&self.machines)?;
-        let check = Script { check: look::script(), run: String::new(), timeout: Timeout::secs(30) };
-        let (id, title) = (StepId::new(look::ASKED), "certificates on the node".to_owned());
-        let asks = Step { id, title, only: Only::default(), kind: StepKind::Script(check) };
-        for steps in desired.steps.values_mut() {
-            steps.retain(concerns);
-            steps.push(asks.clone());
-        }
-        desired.cluster_steps.clear();
-        let (phase, _) = self.phase.is();
-        let (survey, trusting) = self.look(&desired, BTreeMap::new(), false).await;
-        let mut first = self.first(&desired, &survey, &trusting, phase.passes());
-        drop(survey);
-        if self.changing.plan {
-            return self.pass(&desired, first.unwrap_or(phase.passes()[0]), output).await;
-        }
-        while let Some(pass) = first {
-            let ended = self.pass(&desired, pass, output).await?;
-            if ended != ExitStatus::Done {
-                return Ok(ended);
-            }
-            let done = phase.passes().iter().position(|other| *other == pass).expect("it is one of them");
-            let (survey, trusting) = self.look(&desired, BTreeMap::new(), false).await;
-            first = self.first(&desired, &survey, &trusting, &phase.passes()[done + 1..]);
-        }
-        output.say(self.phase.next());
-        Ok(ExitStatus::Done)
-    }
-
-    /// The first part of the phase with a change or a refusal.
-    fn first(
-        &self,
-        desired: &Desired,
-        survey: &Survey,
-        trusting: &Result<Trusting, String>,
-        passes: &[Pass],
-    ) -> Option<Pass> {
-        let says = |pass: &Pass| {
-            let plan = self.plan_of(desired, survey, trusting, *pass);
-            plan.has_changes() || plan.refusals().next().is_some()
-        };
-        passes.iter().copied().find(says)
-    }
-
-    async fn pass(&self, desired: &Desired, pass: Pass, output: &Output) -> Result<ExitStatus, Failure> {
-        let (_, command) = self.phase.is();
-        let look = async |open: Connections, keep: bool| -> Result<Survey, Failure> {
-            let (mut survey, trusting) = self.look(desired, open, keep).await;
-            survey.plan = self.plan_of(desired, &survey, &trusting, pass);
-            Ok(survey)
-        };
-        let change = self.changing.change(command, &self.machines, desired, output);
-        change.run(look, async |_| Ok(()), || Ok(())).await
-    }
-
-    async fn look(&self, desired: &Desired, open: Connections, keep: bool) -> (Survey, Result<Trusting, String>) {
-        let survey = desired.survey(open, keep).await;
-        let trusting = trusting(desired, &survey).await.map_err(|error| error.to_string());
-        (survey, trusting)
-    }
-
-    fn plan_of(&self, desired: &Desired, survey: &Survey, trusting: &Result<Trusting, String>, pass: Pass) -> Plan {
-        let input = rotate::Input {
-            base: desired.input(survey),
-            trusting: trusting.as_ref().map_err(String::as_str),
+        let desired = open::desired(&self.machines)?;
+        let session = self.changing.session(&self.machines, output);
+        let rotation = rotate_ca::RotateCa {
+            phase: self.phase.planned(),
             restart: self.restart,
-            ignore_pods: self.ignore_old_pods,
+            ignore_old_pods: self.ignore_old_pods,
         };
-        rotate::build(self.phase.is().0, pass, &input)
-    }
-}
-
-/// Whether a step of the playbook depends on the trusted CAs.
-fn concerns(step: &Step) -> bool {
-    match &step.kind {
-        StepKind::Action(Action::StaticPods) => true,
-        StepKind::File(file) => matches!(file.content, Content::Late(LateFile::ClusterCa | LateFile::Identity)),
-        StepKind::Service(service) => {
-            service.watches.iter().any(|watch| watch.wanted == Some(Content::Late(LateFile::ClusterCa)))
+        let ended = rotation.run(&session, desired).await?;
+        if session.continues_after(ended) {
+            output.say(self.phase.next());
         }
-        _ => false,
+        Ok(ended)
     }
-}
-
-async fn trusting(desired: &Desired, survey: &Survey) -> Result<Trusting, KubeError> {
-    let Some(conf) = &survey.admin_conf else { return Err(KubeError::Unreachable { tried: Vec::new() }) };
-    let client = api::client(Arc::new(desired.link()), conf)?;
-    api::trusting(&client).await
 }

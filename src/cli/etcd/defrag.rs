@@ -4,9 +4,8 @@ use clap::Args;
 
 use crate::{
     cli::{Machines, Output, changing::Changing, open},
-    engine::{Change, Connections, Failure, Survey},
+    engine::{Failure, workflows::defrag},
     error::ExitStatus,
-    plan,
 };
 
 /// Defragment etcd, one member at a time, the leader last
@@ -25,18 +24,7 @@ pub struct Defrag {
 
 impl Defrag {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
-        let mut desired = open::desired(&self.machines)?;
-        desired.scope = Some(desired.spec.control_planes().map(|node| node.name.clone()).collect());
-        let change = Change {
-            // The API may be down because of the `nospace` alarm, so the members are asked directly.
-            needs_cluster: false,
-            ..self.changing.change("etcd defrag", &self.machines, &desired, output)
-        };
-        let look = async |open: Connections, keep: bool| -> Result<Survey, Failure> {
-            let mut survey = desired.survey(open, keep).await;
-            survey.plan = plan::defrag::build(&desired.input(&survey));
-            Ok(survey)
-        };
-        change.run(look, async |_| Ok(()), || Ok(())).await
+        let desired = open::desired(&self.machines)?;
+        defrag::run(&self.changing.session(&self.machines, output), desired).await
     }
 }

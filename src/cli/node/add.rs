@@ -1,24 +1,20 @@
 //! `kbootstrap node add`: joins new machines to a running cluster, and adds them to its inventory.
 
-use std::{cell::RefCell, collections::BTreeSet, net::IpAddr};
+use std::net::IpAddr;
 
 use clap::Args;
 
 use crate::{
     cli::{Machines, Output, changing::Changing, open},
-    engine::{Connections, Failure, Survey},
+    engine::{Failure, workflows::add},
     error::{Error, ExitStatus},
     inventory::NewNode,
     model::{
-        cluster::{ClusterSpec, EndpointKind, Role},
+        cluster::{ClusterSpec, Role},
         label::LabelValue,
-        live::Cluster,
         name::{Host, NodeName},
         net::Families,
         node::NodeSpec,
-        observe::Observation,
-        plan::{Item, Notice},
-        step::{Action, Step, StepKind},
     },
 };
 
@@ -75,48 +71,10 @@ impl Add {
         }
         let spec =
             draft.spec(home.as_deref()).map_err(|why| self.address_taken(&new, &before).unwrap_or(why.into()))?;
-        let mut desired = open::means(&spec, &self.machines)?.desired(spec);
-        desired.scope = self.scope(&desired.spec);
-        let change = self.changing.change("node add", &self.machines, &desired, output);
-        let draft = RefCell::new(draft);
-        let look = async |open: Connections, keep: bool| -> Result<Survey, Failure> {
-            let mut survey = desired.survey(open, keep).await;
-            if matches!(survey.cluster, Cluster::Absent | Cluster::HalfFormed { .. }) {
-                return Err(Error::new("add a node")
-                    .cause("there is no cluster yet")
-                    .hint("add the node to the inventory, and create the cluster with `kbootstrap up`")
-                    .into());
-            }
-            for node in &new {
-                if let Some(Observation::Unknown { error, .. }) = survey.observations.get(&node.name) {
-                    return Err(Error::new(format!("add node {}", node.name))
-                        .cause(format!("can't inspect its machine: {error}"))
-                        .hint("neither the machines nor the inventory were changed")
-                        .into());
-                }
-            }
-            // Nodes outside the scope wouldn't pull its images first.
-            let changes_network = |item: &Item| {
-                let is_network = |step: &Step| step.id == item.step && step.kind == StepKind::Action(Action::Network);
-                item.verdict.is_change() && desired.cluster_steps.iter().any(is_network)
-            };
-            if desired.spec.nodes.iter().any(|node| !survey.observations.contains_key(&node.name))
-                && survey.plan.items().any(|(_, item)| changes_network(item))
-            {
-                return Err(Error::new("add a node")
-                    .cause("the pod network has changes pending, which concern all nodes")
-                    .hint("make them first: kbootstrap up")
-                    .into());
-            }
-            survey.plan.notices.extend(new.iter().map(|node| Notice {
-                node: Some(node.name.clone()),
-                text: format!("will be added to {}", self.machines.inventory.display()),
-                hint: None,
-            }));
-            Ok(survey)
-        };
-        // Saved before any change, so `up` can finish this run if it is interrupted.
-        change.run(look, async |_| Ok(draft.borrow_mut().save()?), || Ok(())).await
+        let desired = open::means(&spec, &self.machines)?.desired(spec);
+        add::Add { names: &self.name, new: &new, draft }
+            .run(&self.changing.session(&self.machines, output), desired)
+            .await
     }
 
     /// The most common mistake with a new node. The inventory's own error would point to lines that aren't in the file.
@@ -197,15 +155,5 @@ impl Add {
             }
         }
         Ok(new)
-    }
-
-    /// The new nodes and the control planes. All nodes if their local proxies or firewalls need to know the new ones.
-    fn scope(&self, spec: &ClusterSpec) -> Option<BTreeSet<NodeName>> {
-        let proxies = self.role == Role::ControlPlane && spec.endpoint.kind == EndpointKind::LocalProxy;
-        if proxies || spec.firewall.manage {
-            return None;
-        }
-        let control_planes = spec.control_planes().map(|node| node.name.clone());
-        Some(control_planes.chain(self.name.iter().cloned()).collect())
     }
 }

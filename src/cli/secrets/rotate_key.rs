@@ -1,14 +1,11 @@
 //! `kbootstrap secrets rotate-key`: replaces the encryption key of Secrets, which stay readable all the time.
 
-use std::cell::Cell;
-
 use clap::Args;
 
 use crate::{
     cli::{Machines, Output, changing::Changing, open},
-    engine::{Connections, Failure, Survey},
+    engine::{Failure, workflows::rotate_key},
     error::ExitStatus,
-    plan::encryption,
 };
 
 /// Encrypt all Secrets with a new key, and delete the old key
@@ -29,17 +26,6 @@ pub struct RotateKey {
 impl RotateKey {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
         let desired = open::desired(&self.machines)?;
-        let begun = Cell::new(false);
-        let look = async |open: Connections, keep: bool| -> Result<Survey, Failure> {
-            let mut survey = desired.survey(open, keep).await;
-            survey.plan = encryption::rotate(&desired.input(&survey), begun.get());
-            Ok(survey)
-        };
-        let before = async |_: &Survey| {
-            begun.set(true);
-            Ok(())
-        };
-        let change = self.changing.change("secrets rotate-key", &self.machines, &desired, output);
-        change.run(look, before, || Ok(())).await
+        rotate_key::run(&self.changing.session(&self.machines, output), &desired).await
     }
 }

@@ -7,6 +7,7 @@ pub mod forecast;
 mod gates;
 pub mod history;
 pub mod journal;
+mod ops;
 pub mod probe;
 mod report;
 mod stop;
@@ -16,11 +17,11 @@ use std::{collections::BTreeMap, sync::Arc};
 use futures::future::join_all;
 
 pub use events::Events;
+pub use ops::{Acting, Ops};
 pub use report::{ChainReport, Report};
 pub use stop::Stop;
 
 use crate::{
-    api::ops::Actions,
     exec::{Link, Locks},
     model::{
         event::{Event, Outcome},
@@ -40,7 +41,7 @@ pub struct Run {
     pub locks: Arc<Locks>,
     /// The connections to all nodes.
     pub links: BTreeMap<NodeName, Arc<Link>>,
-    pub actions: Arc<Actions>,
+    pub actions: Arc<dyn Ops>,
     pub events: Events,
     pub stop: Stop,
 }

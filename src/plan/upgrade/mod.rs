@@ -19,8 +19,11 @@
 
 mod checks;
 mod roll;
+mod way;
 
 use std::collections::{BTreeMap, BTreeSet};
+
+pub use way::{Target, way};
 
 use super::{
     basis::Basis,

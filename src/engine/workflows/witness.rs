@@ -2,9 +2,8 @@
 
 use std::path::Path;
 
-use super::{Machines, Output};
 use crate::{
-    engine::Survey,
+    engine::{Session, Survey},
     error::Error,
     inventory::Draft,
     model::{name::NodeName, node::NodeSpec, plan::Notice},
@@ -15,23 +14,22 @@ fn unmarked(survey: &Survey) -> Option<&NodeSpec> {
     survey.spec.node(survey.spec.witness.as_ref()?).filter(|node| node.etcd_witness.is_none())
 }
 
-/// Adds a notice to the plan that `up` will mark the witness.
-pub fn announce(machines: &Machines, survey: &mut Survey) {
-    let notice = unmarked(survey).map(|witness| Notice {
+/// The notice that `up` will mark the witness.
+pub fn notice(inventory: &Path, survey: &Survey) -> Option<Notice> {
+    unmarked(survey).map(|witness| Notice {
         node: Some(witness.name.clone()),
-        text: format!("`up` will set `etcd-witness = true` for it in {}", machines.inventory.display()),
+        text: format!("`up` will set `etcd-witness = true` for it in {}", inventory.display()),
         hint: None,
-    });
-    survey.plan.notices.extend(notice);
+    })
 }
 
 /// Marks the witness before the first change, so an interrupted run continues with the same one. A file that can't be written
 /// doesn't stop the run.
-pub fn write(machines: &Machines, survey: &Survey, output: &Output) {
+pub fn write(session: &Session<'_>, survey: &Survey) {
     let Some(witness) = unmarked(survey) else { return };
-    if let Err(why) = mark(&machines.inventory, &witness.name) {
-        output.say(&format!("note: {why}"));
-        output.say(&format!("      the run continues; set `etcd-witness = true` on {} yourself", witness.name));
+    if let Err(why) = mark(session.inventory, &witness.name) {
+        session.say(&format!("note: {why}"));
+        session.say(&format!("      the run continues; set `etcd-witness = true` on {} yourself", witness.name));
     }
 }
 

@@ -1,0 +1,50 @@
+//! Where observations come from, and where ops on the API go. Tests put a simulated cluster here.
+
+use std::sync::Arc;
+
+use futures::{FutureExt, future::LocalBoxFuture};
+
+use super::{Connections, Desired, Keep, Survey, run::Ops};
+use crate::{
+    api::{
+        KubeError,
+        ops::{Actions, Setup},
+    },
+    model::{drain::NodePod, name::NodeName, rolling::Rolling},
+};
+
+/// The API's answer, later.
+pub type Asking<'a, T> = LocalBoxFuture<'a, Result<T, KubeError>>;
+
+/// A cluster, as workflows see it. They use it through the functions of [`Desired`] with the same names.
+pub trait Backend {
+    fn observe<'a>(&'a self, desired: &'a Desired, open: Connections, keep: Keep) -> LocalBoxFuture<'a, Survey>;
+
+    fn rolling<'a>(&'a self, desired: &'a Desired, survey: &'a Survey) -> Asking<'a, Rolling>;
+
+    fn pods<'a>(&'a self, desired: &'a Desired, survey: &'a Survey, node: &'a NodeName) -> Asking<'a, Vec<NodePod>>;
+
+    /// The ops of one run.
+    fn ops(&self, desired: &Desired, setup: Setup) -> Arc<dyn Ops>;
+}
+
+/// The machines themselves, and their API.
+pub struct Real;
+
+impl Backend for Real {
+    fn observe<'a>(&'a self, desired: &'a Desired, open: Connections, keep: Keep) -> LocalBoxFuture<'a, Survey> {
+        desired.survey(open, keep).boxed_local()
+    }
+
+    fn rolling<'a>(&'a self, desired: &'a Desired, survey: &'a Survey) -> Asking<'a, Rolling> {
+        desired.ask_rolling(survey).boxed_local()
+    }
+
+    fn pods<'a>(&'a self, desired: &'a Desired, survey: &'a Survey, node: &'a NodeName) -> Asking<'a, Vec<NodePod>> {
+        desired.ask_pods(survey, node).boxed_local()
+    }
+
+    fn ops(&self, desired: &Desired, setup: Setup) -> Arc<dyn Ops> {
+        Arc::new(Actions::new(Arc::clone(&desired.connector), setup))
+    }
+}

@@ -1,0 +1,83 @@
+//! `node add`: joins new machines to a running cluster, and adds them to its inventory.
+
+use crate::{
+    engine::{Change, Desired, Failure, Session, Survey, Workflow},
+    error::{Error, ExitStatus},
+    inventory::{Draft, NewNode},
+    model::{
+        live::Cluster,
+        name::NodeName,
+        node::NodeSpec,
+        observe::Observation,
+        plan::{Item, Notice, Plan},
+        step::{Action, Step, StepKind},
+    },
+    plan::{self, Move, Scope},
+};
+
+/// The nodes to add.
+pub struct Add<'a> {
+    /// All that the operator has named. An interrupted run may have put some into the inventory already.
+    pub names: &'a [NodeName],
+    /// Those that aren't in the inventory yet.
+    pub new: &'a [NewNode],
+    /// The inventory with all of them.
+    pub draft: Draft,
+}
+
+impl Add<'_> {
+    /// Joins the nodes. `desired` is the cluster with them.
+    ///
+    /// # Errors
+    /// What prevents the change, or what failed.
+    pub async fn run(mut self, session: &Session<'_>, mut desired: Desired) -> Result<ExitStatus, Failure> {
+        let nodes: Vec<&NodeSpec> = self.names.iter().filter_map(|name| desired.spec.node(name)).collect();
+        desired.scope = Scope::around(&desired.spec, &nodes, Move::Join);
+        session.run(&desired, &mut self).await
+    }
+}
+
+impl Workflow for Add<'_> {
+    async fn plan(&mut self, change: &Change<'_>, survey: &Survey) -> Result<Plan, Failure> {
+        let desired = change.desired;
+        if matches!(survey.cluster, Cluster::Absent | Cluster::HalfFormed { .. }) {
+            return Err(Error::new("add a node")
+                .cause("there is no cluster yet")
+                .hint("add the node to the inventory, and create the cluster with `kbootstrap up`")
+                .into());
+        }
+        for node in self.new {
+            if let Some(Observation::Unknown { error, .. }) = survey.observations.get(&node.name) {
+                return Err(Error::new(format!("add node {}", node.name))
+                    .cause(format!("can't inspect its machine: {error}"))
+                    .hint("neither the machines nor the inventory were changed")
+                    .into());
+            }
+        }
+        let mut plan = plan::build(&desired.input(survey));
+        // Nodes outside the scope wouldn't pull its images first.
+        let changes_network = |item: &Item| {
+            let is_network = |step: &Step| step.id == item.step && step.kind == StepKind::Action(Action::Network);
+            item.verdict.is_change() && desired.cluster_steps.iter().any(is_network)
+        };
+        if desired.spec.nodes.iter().any(|node| !survey.observations.contains_key(&node.name))
+            && plan.items().any(|(_, item)| changes_network(item))
+        {
+            return Err(Error::new("add a node")
+                .cause("the pod network has changes pending, which concern all nodes")
+                .hint("make them first: kbootstrap up")
+                .into());
+        }
+        plan.notices.extend(self.new.iter().map(|node| Notice {
+            node: Some(node.name.clone()),
+            text: format!("will be added to {}", change.session.inventory.display()),
+            hint: None,
+        }));
+        Ok(plan)
+    }
+
+    /// Saves the inventory before any change, so `up` can finish this run if it is interrupted.
+    async fn before(&mut self, _: &Change<'_>, _: &Survey, _: &Plan) -> Result<(), Failure> {
+        Ok(self.draft.save()?)
+    }
+}

@@ -5,7 +5,7 @@ use crate::{
         cluster::ClusterSpec,
         etcd::EtcdLayout,
         live::Live,
-        op::{ClusterOp, Op},
+        op::{ClusterOp, Finding, Op},
         plan::Verdict,
     },
     render::images,
@@ -41,7 +41,7 @@ fn check_op(spec: &ClusterSpec, probe: bool) -> Op {
         members: spec.voters(),
         probe: probe.then(|| images::health_check(spec).to_string()),
     };
-    op::cluster("cluster.health-check", "check that the cluster works", call, LIMIT_S)
+    op::cluster("cluster.health-check", "check that the cluster works", call, LIMIT_S).found(Finding::Symptoms)
 }
 
 /// The conditions that a running cluster doesn't meet, as text.

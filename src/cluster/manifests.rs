@@ -9,7 +9,7 @@ use crate::{
         cluster::ClusterSpec,
         live::Live,
         manifest::{LiveSets, Manifest, SetChange, State},
-        op::ClusterOp,
+        op::{ClusterOp, Finding},
         plan::{Change, Notice, Verdict},
         subset::Difference,
     },
@@ -49,7 +49,12 @@ pub fn judge(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
         let call =
             ClusterOp::ApplySet(SetChange { set: set.to_owned(), yaml: render::documents(&applied), objects, gone });
         let what = if manifests.is_empty() { "remove" } else { "apply" };
-        ops.push(op::cluster("cluster.manifests", format!("{what} {set}"), call, LIMIT_S));
+        let is_rejected = |manifest: &&Manifest| matches!(there.states.get(&manifest.name), Some(State::Rejected(_)));
+        let finding = match manifests.iter().filter(is_rejected).count() {
+            0 => Finding::Differences,
+            count => Finding::Rejected(count),
+        };
+        ops.push(op::cluster("cluster.manifests", format!("{what} {set}"), call, LIMIT_S).found(finding));
     }
     if ops.is_empty() {
         return Verdict::Satisfied;

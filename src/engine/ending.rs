@@ -122,15 +122,9 @@ mod tests {
         let node: crate::model::name::NodeName = "cp1".parse().unwrap();
         let owner = Owner::Node(node.clone());
         let item = |step: &str, works: Vec<ClusterOp>| {
-            let op = |work| Op { kind: "x", what: String::new(), work: Work::Cluster(work), timeout_s: 1 };
+            let op = |work| Op::new("x", "", Work::Cluster(work), 1);
             let change = Change { diff: vec![], ops: works.into_iter().map(op).collect(), disrupts: None };
-            Item {
-                step: StepId::new(step),
-                title: String::new(),
-                verdict: Verdict::Change(change),
-                waits: vec![],
-                opens: None,
-            }
+            Item::new(StepId::new(step), "", Verdict::Change(change))
         };
         let policy = DrainPolicy { on_blocked: OnBlocked::Abort, delete_local_data: false, timeout_s: 300 };
         let drain = ClusterOp::Drain { node: node.clone(), returns: true, policy };

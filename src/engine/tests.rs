@@ -175,14 +175,14 @@ fn live() -> Cluster {
 }
 
 pub fn item(step: &str, verdict: Verdict) -> Item {
-    Item { step: StepId::new(step), title: String::new(), verdict, waits: Vec::new(), opens: None }
+    Item::new(StepId::new(step), "", verdict)
 }
 
 /// One change on each of these nodes.
 fn changes(nodes: &[&str]) -> Plan {
     let chain = |name: &&str| {
         let work = Work::Node { script: "true".to_owned(), inputs: Vec::new() };
-        let op = Op { kind: "test", what: format!("change {name}"), work, timeout_s: 1 };
+        let op = Op::new("test", format!("change {name}"), work, 1);
         let change = Changes { diff: Vec::new(), ops: vec![op], disrupts: None };
         Chain { owner: Owner::Node(name.parse().unwrap()), items: vec![item("os.test", Verdict::Change(change))] }
     };
@@ -363,14 +363,14 @@ async fn manifests_are_applied_although_a_control_plane_failed() {
     let fails = frames(&["start 0", "done 0 100 RTogbm8K", "end exit-code exited 1"]);
     let node = locked("cp1").on_follow("systemd-run", fails).on_observe("admin.conf", says("no kubeconfig"));
     let waits = |step: &str, gate: Gate, call: ClusterOp| {
-        let op = Op { kind: "test", what: step.to_owned(), work: Work::Cluster(call), timeout_s: 1 };
+        let op = Op::new("test", step, Work::Cluster(call), 1);
         let change = Changes { diff: Vec::new(), ops: vec![op], disrupts: None };
         Item { waits: vec![gate], ..item(step, Verdict::Change(change)) }
     };
     let set = SetChange { set: "shop".to_owned(), yaml: String::new(), objects: BTreeMap::new(), gone: Vec::new() };
     let turn = Gate::Turn("cp1".parse().unwrap());
     let mut plan = changes(&["cp1"]);
-    plan.chains[0].items[0].opens = Some(turn.clone());
+    plan.chains[0].items[0].opens.add(turn.clone());
     let items = vec![
         waits("cluster.config", turn, ClusterOp::DeleteTokens),
         waits("cluster.tokens", Gate::NodesSettled, ClusterOp::DeleteTokens),

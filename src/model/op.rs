@@ -19,6 +19,47 @@ pub struct Op {
     pub work: Work,
     /// Its time limit in seconds, after which it is stopped.
     pub timeout_s: u32,
+    pub impact: Impact,
+    pub finding: Finding,
+}
+
+/// What an op takes out of service. The plan check decides by this which ops may run at the same time.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Impact {
+    /// Nothing that limits what other nodes may do.
+    #[default]
+    None,
+    /// Its node or that node's servers. It may run only in the node's turn.
+    NeedsTurn,
+    /// It stops, pauses, adds or removes its node's etcd member. No other member may be affected at the same time.
+    StopsMember,
+    /// It may run on all members at once.
+    Excused(Excuse),
+}
+
+/// Why there is no quorum to protect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Excuse {
+    /// The members start together, for the first time.
+    Founding,
+    /// A backup replaces etcd's data.
+    Restore,
+    /// The cluster is deleted.
+    Reset,
+    /// The member is down already, or has no quorum.
+    Repair,
+}
+
+/// What the observation found that makes an op necessary.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Finding {
+    /// Differences between the wanted and the current state.
+    #[default]
+    Differences,
+    /// Symptoms of a failed check, which may differ in every observation.
+    Symptoms,
+    /// This many manifests that the API server rejects, and possibly differences.
+    Rejected(usize),
 }
 
 /// Where an op runs.
@@ -150,6 +191,36 @@ pub struct NodeTaint {
 }
 
 impl Op {
+    /// An op without an impact, which removes differences.
+    pub fn new(kind: &'static str, what: impl Into<String>, work: Work, timeout_s: u32) -> Self {
+        Self { kind, what: what.into(), work, timeout_s, impact: Impact::None, finding: Finding::Differences }
+    }
+
+    /// Declares [`Impact::NeedsTurn`].
+    pub fn needs_turn(self) -> Self {
+        Self { impact: Impact::NeedsTurn, ..self }
+    }
+
+    /// Declares [`Impact::StopsMember`].
+    pub fn stops_member(self) -> Self {
+        Self { impact: Impact::StopsMember, ..self }
+    }
+
+    /// The same if `stops` is true. Otherwise the impact stays.
+    pub fn stops_member_if(self, stops: bool) -> Self {
+        if stops { self.stops_member() } else { self }
+    }
+
+    /// Declares [`Impact::Excused`], in place of any other impact.
+    pub fn excused(self, excuse: Excuse) -> Self {
+        Self { impact: Impact::Excused(excuse), ..self }
+    }
+
+    /// Declares what makes the op necessary.
+    pub fn found(self, finding: Finding) -> Self {
+        Self { finding, ..self }
+    }
+
     /// Its late inputs. Calls of the API have none.
     pub fn inputs(&self) -> &[Late] {
         match &self.work {
@@ -158,7 +229,7 @@ impl Op {
         }
     }
 
-    /// SHA-256 (hex) of everything in the op: its kind, its script or call, and the names of its late inputs.
+    /// SHA-256 (hex) of what the op does: its kind, its script or call, and the names of its late inputs.
     pub fn digest(&self) -> String {
         let mut hash = Sha256::new();
         let mut part = |text: &str| {

@@ -9,7 +9,7 @@ use sha2::{Digest, Sha256};
 use super::{
     hex::hex,
     name::NodeName,
-    op::{Late, Op},
+    op::{Finding, Impact, Late, Op},
     step::StepId,
 };
 
@@ -49,8 +49,30 @@ pub struct Item {
     pub verdict: Verdict,
     /// Gates that must be open before this item's ops start.
     pub waits: Vec<Gate>,
-    /// The gate that this item opens when it is done or already satisfied.
-    pub opens: Option<Gate>,
+    /// The gates that this item opens when it is done or already satisfied.
+    pub opens: Opens,
+    /// The turn that this item is part of, named by the gate at its end. Nodes of a batch share a turn.
+    pub turn: Option<Gate>,
+}
+
+/// The gates of an item. They can only be added, so that no part of a planner takes away what another one waits for.
+#[derive(Clone, Debug, Default)]
+pub struct Opens(Vec<Gate>);
+
+impl Opens {
+    pub fn add(&mut self, gate: Gate) {
+        if !self.contains(&gate) {
+            self.0.push(gate);
+        }
+    }
+
+    pub fn contains(&self, gate: &Gate) -> bool {
+        self.0.contains(gate)
+    }
+
+    pub fn gates(&self) -> &[Gate] {
+        &self.0
+    }
 }
 
 /// The result of comparing a step with the observation.
@@ -178,6 +200,28 @@ impl fmt::Display for Owner {
     }
 }
 
+impl Chain {
+    /// The first item whose state is unknown, with the reason. Such a chain fails before it does anything.
+    pub fn unknown(&self) -> Option<(&Item, &str)> {
+        self.items.iter().find_map(|item| match &item.verdict {
+            Verdict::Unknown(why) => Some((item, why.as_str())),
+            _ => None,
+        })
+    }
+}
+
+impl Item {
+    /// An item without gates.
+    pub fn new(step: StepId, title: impl Into<String>, verdict: Verdict) -> Self {
+        Self { step, title: title.into(), verdict, waits: Vec::new(), opens: Opens::default(), turn: None }
+    }
+
+    /// Whether one of its ops has this impact.
+    pub fn has(&self, impact: Impact) -> bool {
+        self.verdict.ops().iter().any(|op| op.impact == impact)
+    }
+}
+
 impl Verdict {
     /// The ops that a run would perform.
     pub fn ops(&self) -> &[Op] {
@@ -210,7 +254,7 @@ impl Plan {
 
     /// Whether this run writes what is created only once, such as CAs, to the leader's disk. Otherwise it exists there already.
     pub fn founds(&self) -> bool {
-        self.items().any(|(_, item)| item.opens == Some(Gate::Founded))
+        self.items().any(|(_, item)| item.opens.contains(&Gate::Founded))
     }
 
     /// Whether a run would change anything.
@@ -228,18 +272,18 @@ impl Plan {
 
     /// How many manifests the API server rejects. A run repairs the cluster first, and then fails.
     pub fn rejections(&self) -> usize {
-        let diffs = self.items().filter_map(|(_, item)| match &item.verdict {
-            Verdict::Change(change) => Some(&change.diff),
-            _ => None,
-        });
-        diffs.flatten().filter(|line| line.starts_with("! ")).count()
+        let rejected = |op: &Op| match op.finding {
+            Finding::Rejected(count) => count,
+            Finding::Differences | Finding::Symptoms => 0,
+        };
+        self.items().flat_map(|(_, item)| item.verdict.ops()).map(rejected).sum()
     }
 
     /// Nodes that didn't answer.
     pub fn unknown(&self) -> Vec<&NodeName> {
         self.chains
             .iter()
-            .filter(|chain| chain.items.iter().any(|item| matches!(item.verdict, Verdict::Unknown(_))))
+            .filter(|chain| chain.unknown().is_some())
             .filter_map(|chain| match &chain.owner {
                 Owner::Node(node) => Some(node),
                 Owner::Cluster => None,
@@ -248,10 +292,8 @@ impl Plan {
     }
 
     /// SHA-256 (hex) over owners, steps, ops and diffs. The same op may overwrite something that the reviewer never saw, so the
-    /// diffs count, too.
+    /// diffs count, too, unless they report symptoms.
     pub fn digest(&self) -> String {
-        // Their diffs report symptoms, which may differ in every observation.
-        const CHECKS: [&str; 2] = ["cluster.health-check", "script.run"];
         let mut hash = Sha256::new();
         for (owner, item) in self.items() {
             hash.update(format!("{owner}\0{}\0", item.step));
@@ -259,7 +301,7 @@ impl Plan {
                 hash.update(op.digest());
             }
             if let Verdict::Change(Change { diff, ops, disrupts }) = &item.verdict
-                && !ops.iter().any(|op| CHECKS.contains(&op.kind))
+                && !ops.iter().any(|op| op.finding == Finding::Symptoms)
             {
                 diff.iter().chain(disrupts).for_each(|line| hash.update(format!("{line}\0")));
             }

@@ -18,7 +18,7 @@ pub fn defragment(etcd: EtcdLayout) -> Op {
         EtcdLayout::local_url(),
         DEFRAGMENT_S - 30
     );
-    op::node("etcd.defragment", "defragment etcd's data file", credentials(etcd) + &call, DEFRAGMENT_S)
+    op::node("etcd.defragment", "defragment etcd's data file", credentials(etcd) + &call, DEFRAGMENT_S).stops_member()
 }
 
 /// Deletes all old revisions. The API server itself deletes those older than five minutes every five minutes, but it

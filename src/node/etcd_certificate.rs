@@ -7,7 +7,7 @@ use super::{
 use crate::{
     model::{
         etcd::EtcdLayout,
-        op::{Late, Op},
+        op::{Excuse, Late, Op},
     },
     shell,
     step::{Context, op},
@@ -35,7 +35,8 @@ pub fn renew(context: &Context<'_>, lives: bool) -> Op {
     };
     let what = "renew the certificate of its etcd member and restart it";
     let script = [variables(), bring(), restart].join("\n");
-    op::node_with("etcd.renew", what, script, RESTART_S, vec![Late::EtcdMember])
+    let op = op::node_with("etcd.renew", what, script, RESTART_S, vec![Late::EtcdMember]);
+    if lives { op.stops_member() } else { op.excused(Excuse::Repair) }
 }
 
 /// A certificate from the new CA. The file with the trusted CAs isn't written: its modification time shows whether the
@@ -49,5 +50,5 @@ pub fn reissue() -> Op {
 pub fn reread(context: &Context<'_>) -> Op {
     let settle = format!("if systemctl -q is-active {}; then kb_settle || exit 1; fi", EtcdLayout::UNIT);
     let script = [etcd_membership::functions(context), settle, restart_text(context)].join("\n");
-    op::node("etcd.restart", "restart its etcd member while the others are healthy", script, RESTART_S)
+    op::node("etcd.restart", "restart its etcd member while the others are healthy", script, RESTART_S).stops_member()
 }

@@ -8,7 +8,7 @@ use crate::{
         etcd::EtcdLayout,
         live::Cluster,
         observe::{ContentRead, Read},
-        op::{Late, Op},
+        op::{Excuse, Late, Op},
         plan::{Change, Verdict},
     },
     render::{etcd, identity, images, static_pods::Component},
@@ -138,9 +138,10 @@ fn leave(context: &Context<'_>) -> Verdict {
         shell::file(include_str!("etcd_member/leave.sh"), &[]),
     ]
     .concat();
+    let op = op::node(LEAVE, "leave etcd, stop the service and move its data aside", script, START_S);
     Verdict::Change(Change {
         diff: vec![format!("- etcd member {name}, no longer needed")],
-        ops: vec![op::node(LEAVE, "leave etcd, stop the service and move its data aside", script, START_S)],
+        ops: vec![if context.live().is_some() { op.stops_member() } else { op.excused(Excuse::Founding) }],
         disrupts: Some(format!("the etcd member on {name} is removed")),
     })
 }
@@ -193,7 +194,7 @@ fn form(context: &Context<'_>, alone: bool) -> Op {
         false => (String::new(), etcd::initial_cluster(context.spec.members())),
     };
     let start = shell::file(include_str!("etcd_member/form.sh"), &[("kb_initial_cluster", &members)]);
-    op::node("etcd.start", "start etcd", data + &unit(context) + &start, START_S)
+    op::node("etcd.start", "start etcd", data + &unit(context) + &start, START_S).excused(Excuse::Founding)
 }
 
 /// Joins as a learner and becomes a voter once it has the data. Data of an earlier member on this machine is moved
@@ -201,11 +202,11 @@ fn form(context: &Context<'_>, alone: bool) -> Op {
 fn join_op(context: &Context<'_>) -> Op {
     let join = shell::file(include_str!("etcd_member/join.sh"), &[]);
     let script = etcd_membership::functions(context) + &unit(context) + &join;
-    op::node("etcd.join", "join etcd as a voting member", script, JOIN_S)
+    op::node("etcd.join", "join etcd as a voting member", script, JOIN_S).stops_member()
 }
 
 fn restart(context: &Context<'_>) -> Op {
-    op::node("etcd.restart", "restart etcd with its new configuration", restart_text(context), START_S)
+    op::node("etcd.restart", "restart etcd with its new configuration", restart_text(context), START_S).stops_member()
 }
 
 /// Shell code that moves the leadership to another member, restarts this one, and waits until all are healthy.

@@ -4,7 +4,13 @@
 use super::{etcd_member, etcd_membership, pki, static_pods};
 use crate::{
     model::{
-        believed, cluster::ClusterSpec, etcd::EtcdLayout, facts::Facts, live::Live, name::NodeName, op::Op,
+        believed,
+        cluster::ClusterSpec,
+        etcd::EtcdLayout,
+        facts::Facts,
+        live::Live,
+        name::NodeName,
+        op::{Excuse, Op},
         plan::Refusal,
     },
     render::{etcd, static_pods::Component},
@@ -111,7 +117,8 @@ pub fn takeover(context: &Context<'_>, lives: bool) -> Op {
         takeover,
     ];
     let what = "stop etcd's static pod and start the service with its data";
-    op::node("etcd.takeover", what, script.concat(), TAKEOVER_S)
+    let op = op::node("etcd.takeover", what, script.concat(), TAKEOVER_S);
+    if lives { op.stops_member() } else { op.excused(Excuse::Repair) }
 }
 
 #[cfg(test)]

@@ -44,6 +44,8 @@ fn promote_op(context: &Context<'_>) -> Op {
         shell::file(include_str!("promote/promote.sh"), &[("kb_pairs", &PAIRS), ("kb_config", &config)]),
     ];
     op::node("kubeadm.promote", "kubeadm join as control plane", script.join("\n"), JOIN_S)
+        .needs_turn()
+        .stops_member_if(etcd == EtcdLayout::Stacked)
 }
 
 #[cfg(test)]

@@ -62,6 +62,8 @@ pub fn servers(context: &Context<'_>) -> Op {
     );
     let what = "restart etcd and the API server with their new certificates";
     op::node("servers.restart", what, healthy + &restart, RESTART_S)
+        .needs_turn()
+        .stops_member_if(context.spec.etcd == EtcdLayout::Stacked)
 }
 
 #[cfg(test)]

@@ -106,6 +106,8 @@ fn replace(context: &Context<'_>, component: Component, text: &str) -> Op {
     let script =
         [shell::function("kb_before", &before), shell::function("kb_healthy", &well(component)), replace].concat();
     op::node("static-pod.write", format!("restart {name} with the wanted flags"), script, RESTART_S)
+        .needs_turn()
+        .stops_member_if(component == Component::Etcd)
 }
 
 /// Shell condition that is true if a component of this control plane reports itself healthy.

@@ -59,7 +59,7 @@ impl Away<'_> {
         if !nodes.is_empty() {
             let call = ClusterOp::Divert { server: name.clone(), nodes };
             let what = format!("stop every proxy from using the API server of {name}");
-            let ops = vec![op::cluster("proxy.divert", what, call, DIVERT_S)];
+            let ops = vec![op::cluster("proxy.divert", what, call, DIVERT_S).needs_turn()];
             items.push(self.step("divert-traffic", "no proxy uses this API server", ops));
         }
         items

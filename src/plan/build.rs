@@ -63,7 +63,7 @@ pub fn build(input: &Input) -> Plan {
 }
 
 pub(super) fn item(step: &Step, verdict: Verdict) -> Item {
-    Item { step: step.id.clone(), title: step.title.clone(), verdict, waits: Vec::new(), opens: None }
+    Item::new(step.id.clone(), &step.title, verdict)
 }
 
 /// Judges a node's steps. A probe stays in the plan only if a later step needs what it checks, and a repository without

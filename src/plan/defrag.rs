@@ -151,13 +151,13 @@ mod tests {
             (name.parse().unwrap(), Observation::Seen(Box::new(seen)))
         });
         let observations: BTreeMap<NodeName, Observation> = observations.collect();
-        build(&Input {
+        crate::plan::check::passed(build(&Input {
             spec: &spec,
             steps: &BTreeMap::new(),
             cluster_steps: &[],
             observations: &observations,
             cluster: &Cluster::Live(Box::<Live>::default()),
-        })
+        }))
     }
 
     fn steps(plan: &Plan, node: &str) -> Vec<String> {

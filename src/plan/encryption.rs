@@ -69,7 +69,7 @@ pub fn turn_on(input: &Input, basis: &Basis<'_>, chains: &mut [Chain]) -> Rest {
                 "this API server has loaded the key",
                 change("~ wait until its API server has read the file", vec![keys::load(Keys::First)], None),
             );
-            load.opens = Some(Gate::Keys(KeysGate::Readable));
+            load.opens.add(Gate::Keys(KeysGate::Readable));
             let mut first = first(vec![keys::mark(), keys::phase(Phase::First, Keys::First)]);
             if configures {
                 first.waits.push(Gate::Keys(KeysGate::Configured));
@@ -122,7 +122,7 @@ impl Rest {
         if self.configures
             && let Some(at) = steps.iter().position(is_config)
         {
-            items[at].opens = Some(Gate::Keys(KeysGate::Configured));
+            items[at].opens.add(Gate::Keys(KeysGate::Configured));
         }
         if self.rewrites {
             // The last steps wait for every node, and the nodes wait for this one.
@@ -187,7 +187,7 @@ pub fn rotate(input: &Input, begun: bool) -> Plan {
                 None,
             );
             let mut second = item("encryption.add-key", "the new key is there for reading", second);
-            second.opens = Some(Gate::Keys(KeysGate::Readable));
+            second.opens.add(Gate::Keys(KeysGate::Readable));
             items.push(second);
             items.extend(backup(&basis, input, &node.name, generation));
         }
@@ -259,7 +259,7 @@ fn backup(basis: &Basis<'_>, input: &Input, name: &NodeName, generation: u32) ->
         let kept = change(diff, vec![keys::backup(generation, context)], None);
         let mut kept = item(KEPT.0, KEPT.1, kept);
         kept.waits.push(Gate::Keys(KeysGate::Readable));
-        kept.opens = Some(Gate::Keys(KeysGate::Kept));
+        kept.opens.add(Gate::Keys(KeysGate::Kept));
         vec![kept]
     })
 }
@@ -271,7 +271,7 @@ fn first(ops: Vec<Op>) -> Item {
         change("~ the new key in first place, for writing", ops, None),
     );
     first.waits.push(Gate::Keys(KeysGate::Kept));
-    first.opens = Some(Gate::Keys(KeysGate::Writing));
+    first.opens.add(Gate::Keys(KeysGate::Writing));
     first
 }
 
@@ -281,7 +281,7 @@ fn rewrite() -> Item {
     let all = change("~ rewrite every Secret of every namespace, unchanged", vec![op], Some(DISRUPTS));
     let mut all = item("encryption.rewrite", "every Secret is encrypted with the new key", all);
     all.waits.push(Gate::Keys(KeysGate::Writing));
-    all.opens = Some(Gate::Keys(KeysGate::Rewritten));
+    all.opens.add(Gate::Keys(KeysGate::Rewritten));
     all
 }
 

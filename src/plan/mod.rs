@@ -3,6 +3,7 @@
 mod away;
 mod basis;
 mod build;
+pub mod check;
 pub mod convert;
 pub mod defrag;
 pub mod encryption;
@@ -39,7 +40,7 @@ use crate::{
 
 /// An item that isn't from a playbook.
 fn item(step: &str, title: &str, verdict: Verdict) -> Item {
-    Item { step: StepId::new(step), title: title.to_owned(), verdict, waits: Vec::new(), opens: None }
+    Item::new(StepId::new(step), title, verdict)
 }
 
 /// The item of a step that always runs these ops.

@@ -97,7 +97,7 @@ pub fn remove(leaving: &Leaving<'_>) -> Plan {
             }
             if let Some(last) = other.items.iter_mut().rfind(|item| item.verdict.is_change()) {
                 let gate = Gate::Proxy(name.clone());
-                last.opens = Some(gate.clone());
+                last.opens.add(gate.clone());
                 proxies.push(gate);
             }
         }
@@ -105,7 +105,7 @@ pub fn remove(leaving: &Leaving<'_>) -> Plan {
             item.waits.extend(proxies);
         }
         if let Some(item) = chain.items.iter_mut().rfind(|item| item.step.as_str() == "remove.etcd-member") {
-            item.opens = Some(Gate::Turn(leaving.node.name.clone()));
+            item.opens.add(Gate::Turn(leaving.node.name.clone()));
         }
     }
     if let Some(item) = chain.items.iter_mut().find(|item| item.verdict.is_change()) {
@@ -301,7 +301,7 @@ impl<'a> View<'a> {
         };
         change(
             [format!("- etcd member {}", member.id)],
-            [op::cluster("etcd.remove-member", what, call, 60)],
+            [op::cluster("etcd.remove-member", what, call, 60).stops_member()],
             Some(disrupts),
         )
     }

@@ -17,7 +17,7 @@ use crate::{
         name::NodeName,
         node::NodeSpec,
         observe::Observation,
-        op::Late,
+        op::{Excuse, Late},
         plan::{Chain, Change, Gate, Item, Notice, Owner, Plan, Verdict},
         rolling::HealthSource,
     },
@@ -111,7 +111,8 @@ fn items(context: &Context<'_>, found: Found<'_>, lives: bool) -> Vec<Item> {
             change("~ its kubelet's certificate", ops, None),
         ));
     }
-    let ops = vec![renew::servers(context)];
+    let servers = renew::servers(context);
+    let ops = vec![if lives { servers } else { servers.excused(Excuse::Repair) }];
     let diff = "~ restart etcd, API server, controller manager and scheduler";
     let service = context.spec.etcd == EtcdLayout::Service;
     if !lives {
@@ -187,7 +188,7 @@ mod tests {
             cluster: &cluster,
         };
         let kubelets = kubelets.iter().map(|name| name.parse().unwrap()).collect();
-        build(&input, Found { kubelets: &kubelets, renewed: false })
+        crate::plan::check::passed(build(&input, Found { kubelets: &kubelets, renewed: false }))
     }
 
     fn steps(plan: &Plan) -> Vec<String> {

@@ -9,6 +9,7 @@ use crate::{
         facts::ClusterIdentity,
         name::NodeName,
         observe::{Observation, Seen},
+        op::Excuse,
         plan::{Chain, Change, Item, Notice, Owner, Plan, Verdict},
     },
     node::leave,
@@ -71,7 +72,7 @@ fn items(spec: &ClusterSpec, seen: &Seen, ours: Option<&ClusterIdentity>, purge:
                 true => "- kubelet, pods, certificates and data of the cluster".to_owned(),
                 false => format!("- kubelet, pods, certificates and data of the cluster, moved to {}", leave::ASIDE),
             }],
-            ops: vec![leave::reset(id, spec.etcd, !purge)],
+            ops: vec![leave::reset(id, spec.etcd, !purge).excused(Excuse::Reset)],
             disrupts: Some("everything that runs on it stops".to_owned()),
         }),
         _ => Verdict::Satisfied,
@@ -119,7 +120,7 @@ mod tests {
 
     fn verdicts(cp1: Observation, w1: Observation) -> Vec<String> {
         let observations = BTreeMap::from([(name("cp1"), cp1), (name("w1"), w1)]);
-        let plan = reset(&spec(), &observations, false);
+        let plan = crate::plan::check::passed(reset(&spec(), &observations, false));
         plan.items()
             .filter_map(|(owner, item)| match &item.verdict {
                 Verdict::Change(_) => Some(format!("{owner} {}", item.step)),

@@ -14,6 +14,7 @@ use crate::{
         facts::Disk,
         name::NodeName,
         observe::Observation,
+        op::Excuse,
         plan::{Chain, Change, Item, Notice, Owner, Plan, Verdict},
         step::{Step, StepId, StepKind},
     },
@@ -144,7 +145,7 @@ fn items(input: &Restoring<'_>, node: &NodeSpec, observation: &Observation, firs
         items.extend(there.etcd_service.then(|| {
             let change = Change {
                 diff: vec![restore::kept_of_witness()],
-                ops: vec![restore::fence_witness()],
+                ops: vec![restore::fence_witness().excused(Excuse::Restore)],
                 disrupts: Some(format!("the etcd member on {} stops, and later joins the restored etcd", node.name)),
             };
             item("restore.stop", FENCED, Verdict::Change(change))
@@ -164,7 +165,7 @@ fn items(input: &Restoring<'_>, node: &NodeSpec, observation: &Observation, firs
         false => Verdict::Satisfied,
         true => Verdict::Change(Change {
             diff: vec![restore::kept()],
-            ops: vec![restore::fence(input.spec)],
+            ops: vec![restore::fence(input.spec).excused(Excuse::Restore)],
             disrupts: Some("etcd, the API server and all pods of this node stop".to_owned()),
         }),
     };
@@ -288,6 +289,7 @@ mod tests {
             archive: &archive(&[]),
             laid,
         });
+        let plan = crate::plan::check::passed(plan);
         plan.items()
             .filter_map(|(owner, item)| match &item.verdict {
                 Verdict::Change(_) => Some(format!("{owner} {}", item.step)),

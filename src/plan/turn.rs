@@ -27,7 +27,8 @@ impl Turns {
             self.previous = self.current.replace(gate.clone());
         }
         items[first].waits.extend(self.previous.clone());
-        items[last].opens = Some(gate);
+        items[first..=last].iter_mut().for_each(|item| item.turn = Some(gate.clone()));
+        items[last].opens.add(gate);
     }
 
     /// What everything after the turns so far waits for.
@@ -57,9 +58,10 @@ mod tests {
         let satisfied = item("restart", "", Verdict::Satisfied);
         let mut items = [satisfied, change("download"), change("restart"), change("check"), change("restart")];
         Turns::after(Gate::Prepared).add(&mut items, |item| item.step.as_str() == "restart", turn("cp1"));
-        let gates = items.map(|item| (item.waits, item.opens));
-        let idle = || (vec![], None);
-        let (first, last) = ((vec![Gate::Prepared], None), (vec![], Some(turn("cp1"))));
+        assert_eq!(items.each_ref().map(|item| item.turn.is_some()), [false, false, true, true, true]);
+        let gates = items.map(|item| (item.waits, item.opens.gates().to_vec()));
+        let idle = || (vec![], vec![]);
+        let (first, last) = ((vec![Gate::Prepared], vec![]), (vec![], vec![turn("cp1")]));
         assert_eq!(gates, [idle(), idle(), first, idle(), last]);
     }
 
@@ -83,7 +85,7 @@ mod tests {
         let waits = [0, 0, 1, 1].map(|batch| {
             let mut items = [change("restart")];
             turns.add(&mut items, |_| true, Gate::Batch(batch));
-            assert_eq!(items[0].opens, Some(Gate::Batch(batch)));
+            assert_eq!(items[0].opens.gates(), [Gate::Batch(batch)]);
             items[0].waits.clone()
         });
         assert_eq!(waits, [[turn("cp1")], [turn("cp1")], [Gate::Batch(0)], [Gate::Batch(0)]]);

@@ -25,12 +25,12 @@ pub fn node_with(
     inputs: Vec<Late>,
 ) -> Op {
     let script = with_library(&script.into());
-    Op { kind, what: what.into(), work: Work::Node { script, inputs }, timeout_s }
+    Op::new(kind, what, Work::Node { script, inputs }, timeout_s)
 }
 
 /// An op that calls the Kubernetes API.
 pub fn cluster(kind: &'static str, what: impl Into<String>, call: ClusterOp, timeout_s: u32) -> Op {
-    Op { kind, what: what.into(), work: Work::Cluster(call), timeout_s }
+    Op::new(kind, what, Work::Cluster(call), timeout_s)
 }
 
 /// A change without disruption.

@@ -5,6 +5,7 @@ use crate::{
     model::{
         mask,
         observe::Read,
+        op::Finding,
         plan::Verdict,
         step::{Script, StepId},
     },
@@ -25,7 +26,7 @@ pub fn judge(id: &StepId, title: &str, script: &Script, context: &Context<'_>) -
             diff.extend(script.run.lines().map(|line| format!("$ {line}")));
             let limit = u32::try_from(script.timeout.duration().as_secs()).unwrap_or(u32::MAX).max(1);
             let run = proxy::exports(context.spec) + &script.run;
-            op::change(diff, vec![op::node("script.run", title, run, limit)])
+            op::change(diff, vec![op::node("script.run", title, run, limit).found(Finding::Symptoms)])
         }
         None => Verdict::Unknown("the check didn't run".to_owned()),
     }

@@ -237,6 +237,6 @@ pub fn programs(folder: &std::path::Path, programs: &[(&str, &str)]) -> String {
 
 /// The digest of a plan with only this verdict.
 pub fn digest_of(verdict: Verdict) -> String {
-    let item = Item { step: StepId::new("a.b"), title: String::new(), verdict, waits: Vec::new(), opens: None };
+    let item = Item::new(StepId::new("a.b"), "", verdict);
     Plan { chains: vec![Chain { owner: Owner::Cluster, items: vec![item] }], ..Plan::default() }.digest()
 }

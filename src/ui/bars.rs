@@ -120,13 +120,7 @@ mod tests {
 
     /// Bars for a plan in which these nodes join.
     fn joining(nodes: &[Owner]) -> Bars {
-        let item = || Item {
-            step: StepId::new(JOIN),
-            title: "joined".into(),
-            verdict: Verdict::Change(Change::default()),
-            waits: vec![],
-            opens: None,
-        };
+        let item = || Item::new(StepId::new(JOIN), "joined", Verdict::Change(Change::default()));
         let chains = nodes.iter().map(|owner| Chain { owner: owner.clone(), items: vec![item()] }).collect();
         Bars::new(&Plan { chains, ..Plan::default() }, Some(120.0), Paint::default())
     }

@@ -259,7 +259,7 @@ mod tests {
     };
 
     fn item(step: &str, verdict: Verdict) -> Item {
-        Item { step: StepId::new(step), title: format!("title of {step}"), verdict, waits: vec![], opens: None }
+        Item::new(StepId::new(step), format!("title of {step}"), verdict)
     }
 
     fn change(disrupts: Option<&str>) -> Verdict {

@@ -55,13 +55,7 @@ mod tests {
 
     #[test]
     fn each_check_has_a_line_and_each_problem_a_paragraph() {
-        let item = |step: &str, title: &str, verdict| Item {
-            step: StepId::new(step),
-            title: title.to_owned(),
-            verdict,
-            waits: vec![],
-            opens: None,
-        };
+        let item = |step: &str, title: &str, verdict| Item::new(StepId::new(step), title, verdict);
         let node = |name: &str, ports| Chain {
             owner: Owner::Node(name.parse().unwrap()),
             items: vec![

@@ -94,13 +94,11 @@ fn still_valid(cluster: &Cluster, observations: &BTreeMap<NodeName, Observation>
         reason: format!("the cluster doesn't answer, but no certificate has expired: {reason}"),
         hint: "find out why first: kbootstrap status".to_owned(),
     };
-    let item = Item {
-        step: StepId::new("renew.preflight"),
-        title: "the cluster is down because of expired certificates".to_owned(),
-        verdict: Verdict::Refused(refusal),
-        waits: Vec::new(),
-        opens: None,
-    };
+    let item = Item::new(
+        StepId::new("renew.preflight"),
+        "the cluster is down because of expired certificates",
+        Verdict::Refused(refusal),
+    );
     // The API server may still be starting, so this is checked again for a minute.
     Some(Plan { chains: vec![Chain { owner: Owner::Cluster, items: vec![item] }], settling: true, ..Plan::default() })
 }

@@ -3,7 +3,10 @@
 mod batch;
 mod progress;
 
-use std::{sync::Arc, time::Instant};
+use std::{
+    sync::{Arc, atomic::AtomicUsize},
+    time::Instant,
+};
 
 use super::{
     Run,
@@ -41,9 +44,10 @@ pub(super) async fn run(run: &Run, chain: &Chain, gates: &Gates, forecast: &Fore
         changed: 0,
         preflight_told: false,
         skipped: None,
+        opened: AtomicUsize::new(0),
     };
     let end = walk.items().await;
-    let outcome = walk.conclude(&end);
+    let (outcome, forgiven) = walk.conclude(&end);
     let is_node = chain.owner != Owner::Cluster;
     if is_node {
         gates.node_settled(match &end {
@@ -58,6 +62,9 @@ pub(super) async fn run(run: &Run, chain: &Chain, gates: &Gates, forecast: &Fore
         _ => None,
     };
     let seconds = began.elapsed().as_secs_f64();
+    for (at, gate) in forgiven {
+        walk.pass_on(at, gate).await;
+    }
     ChainReport { owner: chain.owner.clone(), outcome, changed: walk.changed, seconds, failure }
 }
 
@@ -73,20 +80,18 @@ struct Walk<'a> {
     preflight_told: bool,
     /// The failed node because of which steps of the cluster were skipped.
     skipped: Option<Blocker>,
+    /// How many gates the chain has opened. It opens them in the order of its items.
+    opened: AtomicUsize,
 }
 
 impl<'a> Walk<'a> {
     async fn items(&mut self) -> Result<(), End> {
-        if self.chain.items.iter().any(|item| matches!(item.verdict, Verdict::Unknown(_))) {
+        if let Some((item, error)) = self.chain.unknown() {
             self.pass_preflight();
-            let item = self.chain.items.first().expect("there is an unknown item");
-            let Verdict::Unknown(error) = &item.verdict else {
-                unreachable!("all items of an unknown node are unknown")
-            };
             return Err(End::Failed(Failure {
                 step: item.step.clone(),
                 what: "observe the node".into(),
-                cause: error.clone(),
+                cause: error.to_owned(),
                 stderr: Vec::new(),
                 hint: None,
             }));
@@ -113,8 +118,7 @@ impl<'a> Walk<'a> {
 
     async fn item(&mut self, item: &'a Item) -> Result<(), End> {
         // One failed node must not keep the user's manifests out of the cluster.
-        if let Some(blocker) = self.skipped.clone().filter(|_| !applies_sets(item)) {
-            self.skip(item, blocker);
+        if self.skipped.is_some() && !applies_sets(item) {
             return Ok(());
         }
         if item.waits.iter().any(|gate| !self.gates.is_open(gate)) {
@@ -123,7 +127,7 @@ impl<'a> Walk<'a> {
                 match (self.wait(item, gate).await, &self.chain.owner, gate) {
                     // kubeadm's configuration waits for the control planes' turns.
                     (Err(End::Blocked(blocker)), Owner::Cluster, Gate::Turn(_)) => {
-                        self.skip(item, blocker);
+                        self.skip(blocker);
                         return Ok(());
                     }
                     (passed, ..) => passed?,
@@ -132,17 +136,13 @@ impl<'a> Walk<'a> {
         }
         item.waits.iter().for_each(|gate| self.forecast.passed(gate));
         let change = match &item.verdict {
-            Verdict::Change(change) => change,
-            Verdict::Satisfied => {
-                self.finished(item, Outcome::Satisfied, 0.0);
-                return Ok(());
-            }
-            Verdict::Probe(_) => return Ok(()),
+            Verdict::Change(change) if !change.ops.is_empty() => change,
+            Verdict::Change(_) | Verdict::Satisfied | Verdict::Probe(_) => return self.pass(item).await,
             Verdict::Refused(_) | Verdict::Unknown(_) => unreachable!("a plan with a refusal is not run"),
         };
         if change.ops.iter().all(|op| matches!(op.work, Work::Node { .. })) {
             self.pending.push(item);
-            if item.opens == Some(Gate::ApiAnswers) {
+            if item.opens.contains(&Gate::ApiAnswers) {
                 self.flush().await?;
                 self.api_answers(item).await?;
             }
@@ -151,7 +151,7 @@ impl<'a> Walk<'a> {
         self.flush().await?;
         // A failed node makes the health check fail anyway, so skip it.
         if let Some(blocker) = self.gates.failed_node().filter(|_| checks_health(item)) {
-            self.skip(item, blocker);
+            self.skip(blocker);
             return Ok(());
         }
         self.begin(item);
@@ -165,9 +165,21 @@ impl<'a> Walk<'a> {
         Ok(())
     }
 
-    /// Skips a step of the cluster because a node has failed. Nodes that wait for the step are blocked, too.
-    fn skip(&mut self, item: &Item, blocker: Blocker) {
-        if let Some(gate) = &item.opens {
+    /// Passes an item with nothing left to run. Its gates open only after the items before it are done.
+    async fn pass(&mut self, item: &Item) -> Result<(), End> {
+        if !item.opens.gates().is_empty() {
+            self.flush().await?;
+        }
+        if !matches!(item.verdict, Verdict::Probe(_)) {
+            self.report(item, Outcome::Satisfied, 0.0);
+        }
+        self.open_gates(item);
+        Ok(())
+    }
+
+    /// Skips the remaining steps of the cluster because a node has failed. Nodes that wait for them are blocked, too.
+    fn skip(&mut self, blocker: Blocker) {
+        for gate in self.chain.items.iter().flat_map(|item| item.opens.gates()) {
             self.gates.fail(gate, blocker.clone());
         }
         self.skipped = Some(blocker);
@@ -180,7 +192,7 @@ impl<'a> Walk<'a> {
             let op = item.verdict.ops().last().expect("init has an op");
             return Err(End::Failed(self.failure(item, op, error.to_string(), error.details, error.hint)));
         }
-        self.gates.open(&Gate::ApiAnswers);
+        self.open(item, &Gate::ApiAnswers);
         Ok(())
     }
 
@@ -234,7 +246,7 @@ impl<'a> Walk<'a> {
             remarks.into_iter().for_each(|text| self.remark(item, text));
             self.op_finished(item, op, began.elapsed().as_secs_f64());
         }
-        self.finished(item, Outcome::Satisfied, began.elapsed().as_secs_f64());
+        self.report(item, Outcome::Satisfied, began.elapsed().as_secs_f64());
         Ok(())
     }
 

@@ -65,7 +65,7 @@ fn is_turn(gate: &Gate) -> bool {
 
 impl Forecast {
     pub fn of(plan: &Plan) -> Self {
-        let turns = plan.items().filter_map(|(_, item)| item.opens.as_ref()).filter(|gate| is_turn(gate));
+        let turns = plan.items().flat_map(|(_, item)| item.opens.gates()).filter(|gate| is_turn(gate));
         Self { total: turns.count(), state: Mutex::new((None, 0)) }
     }
 

@@ -47,10 +47,10 @@ impl Gates {
         let mut states = BTreeMap::new();
         let mut openers = BTreeMap::new();
         for (_, item) in plan.items() {
-            if let Some(gate) = &item.opens {
+            for gate in item.opens.gates() {
                 *openers.entry(gate.clone()).or_insert(0) += 1;
             }
-            for gate in item.waits.iter().chain(&item.opens) {
+            for gate in item.waits.iter().chain(item.opens.gates()) {
                 states.entry(gate.clone()).or_insert_with(|| watch::Sender::new(State::Closed));
             }
         }

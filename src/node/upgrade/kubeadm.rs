@@ -64,4 +64,6 @@ pub fn upgrade(verb: Verb, etcd: Etcd, context: &Context<'_>) -> Op {
         ],
     );
     op::node("kubeadm.upgrade", what, policies + &upgrade, UPGRADE_S)
+        .needs_turn()
+        .stops_member_if(etcd == Etcd::Changes)
 }

@@ -54,7 +54,7 @@ impl Order<'_> {
         let last = items_of(&mut plan.chains, self.leader).iter_mut().rfind(|item| founds(item));
         // Without such an item, an earlier run has already written everything.
         let Some(last) = last else { return };
-        last.opens = Some(Gate::Founded);
+        last.opens.add(Gate::Founded);
         for chain in plan.chains.iter_mut().filter(|chain| !self.leads(chain)) {
             if let Some(first) = chain.items.iter_mut().find(|item| needs_founding(item)) {
                 first.waits.push(Gate::Founded);
@@ -67,7 +67,7 @@ impl Order<'_> {
         let members_start = self.forms_etcd && self.any(plan, &[Action::EtcdMember]);
         let mut on_leader = items_of(&mut plan.chains, self.leader).iter_mut();
         if let Some(init) = on_leader.find(|item| self.is(item, &[Action::KubeadmInit])) {
-            init.opens = Some(Gate::ApiAnswers);
+            init.opens.add(Gate::ApiAnswers);
             // Otherwise init would wait for the members on its node. If this run were interrupted, the next one would
             // have to wait for that init.
             init.waits.extend(members_start.then_some(Gate::MembersStarted));
@@ -77,7 +77,7 @@ impl Order<'_> {
             let leads = self.leads(chain);
             for item in chain.items.iter_mut().filter(|item| self.changes(item, &joins)) {
                 if self.forms_etcd && self.is(item, &[Action::EtcdMember]) {
-                    item.opens = Some(Gate::MembersStarted);
+                    item.opens.add(Gate::MembersStarted);
                 } else if !leads {
                     item.waits.push(Gate::ApiAnswers);
                 }
@@ -102,7 +102,8 @@ impl Order<'_> {
         let mut opened = false;
         for chain in plan.chains.iter_mut().filter(|chain| !chain.items.iter().any(waits)) {
             for item in chain.items.iter_mut().filter(|item| pulls(item)) {
-                (item.opens, opened) = (Some(Gate::Prepared), true);
+                item.opens.add(Gate::Prepared);
+                opened = true;
             }
         }
         for item in items(plan).filter(|item| opened && self.changes(item, &[Action::Network])) {
@@ -119,7 +120,7 @@ impl Order<'_> {
         let configured = Gate::Keys(KeysGate::Configured);
         for item in items(plan) {
             if self.changes(item, &[Action::ClusterConfig]) {
-                item.opens = Some(configured.clone());
+                item.opens.add(configured.clone());
             } else if self.changes(item, &joins) {
                 item.waits.push(configured.clone());
             }

@@ -11,6 +11,10 @@ use crate::{
     playbook,
 };
 
+fn build(input: &Input) -> Plan {
+    crate::plan::check::passed(super::build(input))
+}
+
 fn plan_of(cluster: Cluster, leader_has: impl Fn(&mut Facts)) -> Plan {
     plan_for(&step::testing::spec(), cluster, leader_has)
 }
@@ -70,7 +74,7 @@ fn all_nodes_pull_a_new_network_before_it_runs() {
             observations: &spec.nodes.iter().map(|node| seen(&node.name)).collect(),
             cluster: &cluster,
         });
-        let opened = plan.items().filter(|(_, item)| item.opens == Some(Gate::Prepared)).count();
+        let opened = plan.items().filter(|(_, item)| item.opens.contains(&Gate::Prepared)).count();
         let waits = plan.items().any(|(_, item)| item.waits.contains(&Gate::Prepared));
         assert_eq!(opened > 0, waits);
         opened
@@ -81,7 +85,7 @@ fn all_nodes_pull_a_new_network_before_it_runs() {
     let promotes = ["kubernetes.images", "kubernetes.control-plane", "cluster.network"];
     assert_eq!(waits(&promotes, live()), spec.workers().count(), "they wait for a step after the network");
     assert_eq!(waits(&["kubernetes.images"], live()), 0);
-    assert_eq!(waits(&["kubernetes.images", "cluster.network"], Cluster::Absent), 0);
+    assert_eq!(waits(&["kubernetes.images", "kubernetes.init", "cluster.network"], Cluster::Absent), 0);
 }
 
 #[test]
@@ -93,7 +97,7 @@ fn the_cluster_is_configured_before_nodes_join() {
         plan.items().filter(|(_, item)| item.waits.contains(&configured)).map(|(_, item)| item.step.as_str()).collect();
     let control_plane = ["kubernetes.join", "kubernetes.control-plane"];
     assert_eq!(waiting, [control_plane.repeat(3), vec!["kubernetes.join"]].concat());
-    assert_eq!(plan.items().filter(|(_, item)| item.opens == Some(configured.clone())).count(), 1);
+    assert_eq!(plan.items().filter(|(_, item)| item.opens.contains(&configured)).count(), 1);
 }
 
 /// An item would wait forever for a gate that nothing opens.
@@ -113,7 +117,7 @@ fn every_gate_is_opened_by_an_item() {
     ] {
         assert!(plan.has_changes(), "{case}");
         assert_eq!(plan.founds(), ["bare", "half formed, CAs lost"].contains(&case), "{case}");
-        let opened: Vec<&Gate> = plan.items().filter_map(|(_, item)| item.opens.as_ref()).collect();
+        let opened: Vec<&Gate> = plan.items().flat_map(|(_, item)| item.opens.gates()).collect();
         for (owner, item) in plan.items() {
             for gate in &item.waits {
                 let by_itself = matches!(gate, Gate::AllPreflightPassed | Gate::NodesSettled);
@@ -130,7 +134,7 @@ fn init_begins_once_all_members_of_etcd_are_started() {
     let who = |plan: &Plan, has: fn(&Item) -> bool| -> Vec<String> {
         plan.items().filter(|(_, item)| has(item)).map(|(owner, item)| format!("{owner} {}", item.step)).collect()
     };
-    let opens = |item: &Item| item.opens == Some(Gate::MembersStarted);
+    let opens = |item: &Item| item.opens.contains(&Gate::MembersStarted);
     let waits = |item: &Item| item.waits.contains(&Gate::MembersStarted);
     let plan = plan_for(&with_witness(), Cluster::Absent, |_| {});
     assert_eq!(who(&plan, opens), ["cp1 kubernetes.etcd", "cp2 kubernetes.etcd", "w1 kubernetes.etcd"]);

@@ -128,14 +128,9 @@ impl World {
     }
 
     fn plan(&self) -> Plan {
-        let plan = self.ask(build);
+        let plan = crate::plan::check::passed(self.ask(build));
         for item in plan.items().map(|(_, item)| &item.verdict) {
             testing::change_parses(item);
-        }
-        // Every gate that an item waits for is opened by another one.
-        let opened: Vec<&Gate> = plan.items().filter_map(|(_, item)| item.opens.as_ref()).collect();
-        for gate in plan.items().flat_map(|(_, item)| &item.waits).filter(|gate| **gate != Gate::AllPreflightPassed) {
-            assert!(opened.contains(&gate), "{gate:?}");
         }
         plan
     }

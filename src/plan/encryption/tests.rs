@@ -10,7 +10,7 @@ use crate::{
         live::LiveNode,
         observe::{Observation, Seen},
     },
-    plan::{build, expand},
+    plan::{build, check, expand},
     playbook, render,
     step::testing,
 };
@@ -51,7 +51,8 @@ impl World {
         let playbook = playbook::builtin();
         let steps = self.spec.nodes.iter().map(|node| {
             let steps = expand::node_steps(&playbook, &self.spec, node);
-            (node.name.clone(), steps.into_iter().filter(|step| step.id.as_str() == "endpoint.encryption").collect())
+            let is_wanted = |id: &str| id == "endpoint.encryption" || self.restoring && id == "kubernetes.init";
+            (node.name.clone(), steps.into_iter().filter(|step| is_wanted(step.id.as_str())).collect())
         });
         let observations = self.spec.nodes.iter().enumerate().map(|(at, node)| {
             let mut seen = Seen::default();
@@ -87,11 +88,11 @@ impl World {
     }
 
     fn up(&self) -> Plan {
-        self.with(build)
+        check::passed(self.with(build))
     }
 
     fn rotate(&self, begun: bool) -> Plan {
-        self.with(|input| rotate(input, begun))
+        check::passed(self.with(|input| rotate(input, begun)))
     }
 }
 
@@ -108,43 +109,6 @@ fn refusals(plan: &Plan) -> BTreeSet<&str> {
     plan.refusals().map(|(_, _, refusal)| refusal.reason.as_str()).collect()
 }
 
-/// Every gate is opened by an item that doesn't wait behind it.
-fn assert_no_deadlock(plan: &Plan) {
-    let mut open: BTreeSet<Gate> = [Gate::AllPreflightPassed].into();
-    let mut at = vec![0; plan.chains.len()];
-    loop {
-        let before = at.clone();
-        for (chain, at) in plan.chains.iter().zip(&mut at) {
-            while let Some(item) = chain.items.get(*at)
-                && item.waits.iter().all(|gate| open.contains(gate))
-            {
-                *at += 1;
-            }
-        }
-        let done = |gate: &Gate| {
-            let mut openers = plan.chains.iter().zip(&at).flat_map(|(chain, at)| {
-                chain
-                    .items
-                    .iter()
-                    .enumerate()
-                    .filter(|(_, item)| item.opens.as_ref() == Some(gate))
-                    .map(move |(i, _)| i < *at)
-            });
-            openers.all(|done| done)
-        };
-        let opened: Vec<Gate> =
-            plan.items().filter_map(|(_, item)| item.opens.clone()).filter(|gate| done(gate)).collect();
-        open.extend(opened);
-        if plan.chains.iter().zip(&at).all(|(chain, at)| chain.owner == Owner::Cluster || *at == chain.items.len()) {
-            open.insert(Gate::NodesSettled);
-        }
-        if plan.chains.iter().zip(&at).all(|(chain, at)| *at == chain.items.len()) {
-            return;
-        }
-        assert_ne!(before, at, "deadlock");
-    }
-}
-
 #[test]
 fn turning_on_resumes_from_any_state() {
     let rest = ["loaded", "backup", "use-key", "done", "rewrite"];
@@ -158,12 +122,10 @@ fn turning_on_resumes_from_any_state() {
         let plan = World::of(files).up();
         assert_eq!(steps(&plan), wanted, "{files:?}");
         assert_eq!(plan.refusals().count(), 0);
-        assert_no_deadlock(&plan);
     }
     let mut pending = World::of([FIRST, FIRST, FIRST]);
     pending.pending = true;
     assert_eq!(steps(&pending.up()), ["done", "rewrite"]);
-    assert_no_deadlock(&pending.up());
 }
 
 #[test]
@@ -196,7 +158,7 @@ fn new_key_is_used_only_after_all_can_read_it() {
             };
             assert!(item.waits.contains(&Gate::Keys(wanted)), "{} does not wait for {wanted:?}", item.step);
         }
-        let opens = |gate| plan.items().filter(|(_, item)| item.opens == Some(Gate::Keys(gate))).count();
+        let opens = |gate| plan.items().filter(|(_, item)| item.opens.contains(&Gate::Keys(gate))).count();
         assert_eq!([KeysGate::Readable, KeysGate::Kept, KeysGate::Writing].map(opens), [3, 3, 3]);
     }
 }
@@ -222,7 +184,6 @@ fn rotation_resumes_from_any_state() {
             }
             let plan = world.rotate(begun);
             assert_eq!(steps(&plan), wanted, "{files:?}");
-            assert_no_deadlock(&plan);
         }
         // `up` leaves the rotation alone and reports it.
         let up = world.up();

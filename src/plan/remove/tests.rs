@@ -105,7 +105,12 @@ impl World {
             observations: &self.observations,
             cluster: &cluster,
         };
-        remove(&Leaving { input: &input, node: leaving, pods: Some(&self.pods), terms: &self.terms })
+        crate::plan::check::passed(remove(&Leaving {
+            input: &input,
+            node: leaving,
+            pods: Some(&self.pods),
+            terms: &self.terms,
+        }))
     }
 }
 

@@ -212,7 +212,11 @@ impl Lab {
         let cluster = Cluster::Live(Box::new(live));
         let base =
             build::Input { spec, steps: &steps, cluster_steps: &[], observations: &observations, cluster: &cluster };
-        build(phase, pass, &Input { base, trusting: Ok(&self.trusting), restart, ignore_pods: false })
+        crate::plan::check::passed(build(
+            phase,
+            pass,
+            &Input { base, trusting: Ok(&self.trusting), restart, ignore_pods: false },
+        ))
     }
 
     /// What would be done (`owner step`) or is refused (`owner !reason`).

@@ -18,6 +18,7 @@
 //! ```
 
 mod checks;
+mod gates;
 mod roll;
 mod way;
 
@@ -38,7 +39,7 @@ use crate::{
         name::NodeName,
         node::NodeSpec,
         observe::{Observation, Seen},
-        plan::{Chain, Gate, Item, Owner, Plan},
+        plan::{Chain, Gate, Owner, Plan},
         release::Release,
         rolling::{RollTerms, Rolling},
         step::{Action, Step, StepKind},
@@ -47,6 +48,7 @@ use crate::{
     node::{self, upgrade::Stage},
     step::op,
 };
+use gates::Parts;
 
 /// Everything that the plan is made from.
 pub struct Input<'a> {
@@ -140,19 +142,17 @@ pub fn is_due(input: &build::Input) -> bool {
 impl Roll<'_> {
     fn plan(&self) -> Plan {
         let versions = checks::Versions::of(self);
-        let mut chains: Vec<Chain> = self
-            .spec
-            .nodes
-            .iter()
-            .map(|node| Chain { owner: Owner::Node(node.name.clone()), items: self.node_items(&node.name, &versions) })
-            .collect();
-        let drained = roll::drained(&chains);
-        for (node, chain) in self.spec.nodes.iter().zip(&mut chains) {
-            if let Some(known) = self.nodes.get(&node.name) {
-                chain.items.splice(..0, checks::node(self, &node.name, known, &drained));
-            }
-        }
-        let ends = roll::gate(self, &mut chains);
+        let names = || self.spec.nodes.iter().map(|node| &node.name);
+        let mut parts: gates::Nodes = names().map(|name| (name.clone(), self.parts(name, &versions))).collect();
+        let drained: BTreeSet<NodeName> = names().filter(|name| parts[*name].drains).cloned().collect();
+        let ends = gates::set(self, &mut parts);
+        let chain = |name: &NodeName| {
+            let mut items = Vec::new();
+            items.extend(self.nodes.get(name).into_iter().flat_map(|known| checks::node(self, name, known, &drained)));
+            items.extend(parts.remove(name).into_iter().flat_map(Parts::into_items));
+            Chain { owner: Owner::Node(name.clone()), items }
+        };
+        let mut chains: Vec<Chain> = names().map(chain).collect();
         let mut items = checks::cluster(self, &versions, &drained);
         let steps = build::cluster_items(&self.input.base, &chains);
         items.extend(self.input.base.cluster_steps.iter().zip(steps).map(|(step, mut item)| {
@@ -180,7 +180,7 @@ impl Roll<'_> {
         plan
     }
 
-    fn node_items(&self, name: &NodeName, versions: &checks::Versions) -> Vec<Item> {
+    fn parts(&self, name: &NodeName, versions: &checks::Versions) -> Parts {
         let steps = &self.input.base.steps[name];
         let Some(known) = self.nodes.get(name) else {
             let error = match &self.input.base.observations[name] {
@@ -191,11 +191,14 @@ impl Roll<'_> {
                 format!("the state of {name} is unknown: {error}"),
                 "all nodes must answer before an upgrade: bring it back, or remove it from the inventory",
             );
-            return vec![item("upgrade.node", "this node can be upgraded", refused)];
+            return Parts {
+                prepare: vec![item("upgrade.node", "this node can be upgraded", refused)],
+                ..Parts::default()
+            };
         };
         let node = self.spec.node(name).expect("a chain's node is in the inventory");
         let context = self.basis.context(node, known.seen);
-        roll::items(self, steps, &context, &known.stage, versions.from)
+        roll::parts(self, steps, &context, &known.stage, versions.from)
     }
 
     /// The stage of a node, if it answered.

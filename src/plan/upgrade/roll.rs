@@ -1,8 +1,6 @@
-//! The steps of one node, and which steps wait for which.
+//! The steps of one node.
 
-use std::collections::BTreeSet;
-
-use super::{Roll, is_preparation, item};
+use super::{Roll, gates::Parts, is_preparation, item};
 use crate::{
     cluster,
     model::{
@@ -11,7 +9,7 @@ use crate::{
         name::NodeName,
         node::NodeSpec,
         op::{ClusterOp, Late, Op},
-        plan::{Chain, Change, Gate, Item, Owner, Verdict},
+        plan::{Change, Item, Verdict},
         release::Release,
         step::{Action, Assert, Package, Step, StepKind},
         version::KubeVersion,
@@ -22,24 +20,14 @@ use crate::{
     },
     plan::{
         away::{Away, settle_upgraded},
-        build, items_of, runs,
-        turn::Turns,
+        build, runs,
     },
     render,
     step::{Context, assert, op},
 };
 
-/// The last step of a node's upgrade. Other nodes wait for it.
-const LAST: &str = "upgrade.uncordon";
-/// The step that drains a node.
-pub const DRAIN: &str = "upgrade.drain";
-/// The last step for a control plane's servers, if its kubelet has a separate turn.
-const LAST_OF_SERVER: &str = "upgrade.server-return-traffic";
-/// The new kubeadm package affects nothing that runs, so it doesn't wait for the node's turn.
-const TOOLS: &str = "upgrade.kubeadm-package";
-
 /// The steps of a node after its checks: first the preparations, then the upgrade itself.
-pub fn items(roll: &Roll, steps: &[Step], context: &Context<'_>, stage: &Stage, from: KubeVersion) -> Vec<Item> {
+pub fn parts(roll: &Roll, steps: &[Step], context: &Context<'_>, stage: &Stage, from: KubeVersion) -> Parts {
     let judged = build::node_items(steps, context);
     let fitting: Vec<&Step> = steps.iter().filter(|step| step.only.fits(&context.seen.facts.os)).collect();
     let (mut before, mut inside) = (Vec::new(), Vec::new());
@@ -71,7 +59,7 @@ pub fn items(roll: &Roll, steps: &[Step], context: &Context<'_>, stage: &Stage, 
         if let Verdict::Change(change) = &mut item.verdict {
             if !stage.is_done() && matches!(step.kind, StepKind::Action(Action::KubeletConfig)) {
                 // kubelet restarts later anyway, with the new version.
-                change.ops.retain(|op| op.kind != upgrade::RESTART);
+                change.ops.retain(|op| *op != upgrade::restart());
             }
             // This happens while the node is drained, and the drain is the actual disruption.
             disturbs |= change.disrupts.take().is_some();
@@ -98,13 +86,11 @@ pub fn items(roll: &Roll, steps: &[Step], context: &Context<'_>, stage: &Stage, 
             before.push(backup(context, from));
         }
     }
-    let mut all = before;
     if stage.is_done() && !disturbs && !cordoned {
-        all.extend(inside);
-        return all;
+        before.extend(inside);
+        return Parts { prepare: before, ..Parts::default() };
     }
-    all.extend(window(roll, context, stage, inside, disturbs));
-    all
+    Parts { prepare: before, ..window(roll, context, stage, inside, disturbs) }
 }
 
 pub fn any_begun(roll: &Roll) -> bool {
@@ -116,13 +102,13 @@ pub fn any_begun(roll: &Roll) -> bool {
 /// 1.31 requests services by a field that API servers of 1.30 don't know, and starts no container until it has them.
 /// The last control plane whose servers are upgraded is the first whose kubelet may follow. That happens right away,
 /// because its pods restart once more in any case.
-fn window(roll: &Roll, context: &Context<'_>, stage: &Stage, inside: Vec<Item>, disturbs: bool) -> Vec<Item> {
+fn window(roll: &Roll, context: &Context<'_>, stage: &Stage, inside: Vec<Item>, disturbs: bool) -> Parts {
     let around = |prefix| Away { spec: roll.spec, node: context.node, prefix };
-    let mut items = Vec::new();
+    let (mut tools, mut servers, mut items) = (Vec::new(), Vec::new(), Vec::new());
     let control_plane = context.node.is_control_plane();
-    let last_served = serving(roll).last() == Some(&context.node.name);
+    let last_served = control_plane && serving(roll).last() == Some(&context.node.name);
     if !stage.kubeadm && !stage.tools {
-        items.push(runs(TOOLS, "the new kubeadm package", vec![upgrade::kubeadm_package(context)]));
+        tools.push(runs("upgrade.kubeadm-package", "the new kubeadm package", vec![upgrade::kubeadm_package(context)]));
     }
     if control_plane && !stage.kubeadm {
         let verb = verb(roll, &context.node.name);
@@ -142,6 +128,7 @@ fn window(roll: &Roll, context: &Context<'_>, stage: &Stage, inside: Vec<Item>, 
                 vec![settle_upgraded(roll.spec, &context.node.name, Some(roll.target()), None)],
             ));
             items.push(around("upgrade.server-").back());
+            servers = std::mem::take(&mut items);
         }
     }
     let drains = !stage.is_done() || disturbs;
@@ -165,8 +152,8 @@ fn window(roll: &Roll, context: &Context<'_>, stage: &Stage, inside: Vec<Item>, 
         let ops = vec![kubelet_certificate::renew(Late::Kubelet), restart(roll, context.node)];
         items.push(runs("upgrade.kubelet", "kubelet runs in its new version", ops));
     }
-    let servers = control_plane.then_some(roll.target());
-    let settle = settle_upgraded(roll.spec, &context.node.name, servers, Some(roll.target()));
+    let version = control_plane.then_some(roll.target());
+    let settle = settle_upgraded(roll.spec, &context.node.name, version, Some(roll.target()));
     items.push(runs("upgrade.healthy", "this node is healthy", vec![settle]));
     if control_plane {
         // Even if everything else is done, an interrupted run may have left the node out of the proxies.
@@ -174,8 +161,12 @@ fn window(roll: &Roll, context: &Context<'_>, stage: &Stage, inside: Vec<Item>, 
     }
     let uncordon = ClusterOp::Uncordon { node: context.node.name.clone() };
     let what = format!("uncordon {}", context.node.name);
-    items.push(runs(LAST, "it accepts pods again", vec![op::cluster("node.uncordon", what, uncordon, 60)]));
-    items
+    items.push(runs(
+        "upgrade.uncordon",
+        "it accepts pods again",
+        vec![op::cluster("node.uncordon", what, uncordon, 60)],
+    ));
+    Parts { prepare: Vec::new(), tools, servers, node: items, drains }
 }
 
 fn drain(roll: &Roll, node: &NodeName) -> Item {
@@ -184,10 +175,10 @@ fn drain(roll: &Roll, node: &NodeName) -> Item {
     let drain = ClusterOp::Drain { node: node.clone(), returns: true, policy };
     let ops = vec![
         op::cluster("node.cordon", format!("cordon {node}"), cordon, 60),
-        op::cluster("node.drain", format!("drain {node}"), drain, policy.timeout_s),
+        op::cluster("node.drain", format!("drain {node}"), drain, policy.timeout_s).needs_turn(),
     ];
     let disrupts = Some("its pods are evicted, and it is out of service for a minute or two".to_owned());
-    item(DRAIN, "its pods run elsewhere", Verdict::Change(Change { diff: vec![], ops, disrupts }))
+    item("upgrade.drain", "its pods run elsewhere", Verdict::Change(Change { diff: vec![], ops, disrupts }))
 }
 
 /// `apply` if no control plane has finished it yet, `node` on all others.
@@ -223,13 +214,13 @@ fn etcd(roll: &Roll, node: &NodeSpec) -> Etcd {
 fn restart(roll: &Roll, node: &NodeSpec) -> Op {
     let found = roll.live.nodes.get(&node.name).and_then(|node| node.kubelet.parse::<KubeVersion>().ok());
     match found.is_some_and(|found| found.minor() != roll.target().minor()) && node.is_control_plane() {
-        true => upgrade::restart_with_static_pods(),
+        true => upgrade::restart_with_static_pods().needs_turn().stops_member_if(roll.spec.etcd == EtcdLayout::Stacked),
         false => upgrade::restart(),
     }
 }
 
 /// The control planes whose servers aren't upgraded yet, in order.
-fn serving(roll: &Roll) -> Vec<NodeName> {
+pub fn serving(roll: &Roll) -> Vec<NodeName> {
     let is_old = |name: &NodeName| roll.stage(name).is_some_and(|stage| !stage.kubeadm);
     let is_server = |name: &NodeName| roll.spec.node(name).is_some_and(NodeSpec::is_control_plane);
     order(roll).into_iter().filter(|name| is_server(name) && is_old(name)).collect()
@@ -273,111 +264,4 @@ fn fetch(packages: &[Package]) -> Item {
         [] => item(step, title, Verdict::Satisfied),
         packages => runs(step, title, vec![upgrade::fetch(packages)]),
     }
-}
-
-/// The nodes that are drained.
-pub fn drained(chains: &[Chain]) -> BTreeSet<NodeName> {
-    let drains = |chain: &&Chain| chain.items.iter().any(|item| item.step.as_str() == DRAIN);
-    let names = chains.iter().filter(drains).filter_map(|chain| match &chain.owner {
-        Owner::Node(name) => Some(name.clone()),
-        Owner::Cluster => None,
-    });
-    names.collect()
-}
-
-/// Sets which items wait for which. Returns what the cluster's own steps wait for.
-pub fn gate(roll: &Roll, chains: &mut [Chain]) -> Vec<Gate> {
-    let prepared = prepare_first(roll.spec, chains);
-    let is_server = |name: &NodeName| roll.spec.node(name).is_some_and(NodeSpec::is_control_plane);
-    let mut rolled = order(roll);
-    rolled.retain(|name| items_of(chains, name).iter().any(|item| item.step.as_str() == LAST));
-    let (mut control_planes, workers): (Vec<NodeName>, Vec<NodeName>) = rolled.into_iter().partition(is_server);
-    let serving = serving(roll);
-    // After this node, all API servers have the new version. Before that, no kubelet may have it.
-    control_planes.sort_by_key(|name| serving.last() != Some(name));
-    let needs_turn = |item: &Item| in_window(item) && item.step.as_str() != TOOLS;
-    let mut turns = Turns::default();
-    for name in serving {
-        let (servers, _) = parts(items_of(chains, &name));
-        turns.add(servers, needs_turn, Gate::Served(name));
-    }
-    for name in control_planes {
-        let (_, kubelet) = parts(items_of(chains, &name));
-        turns.add(kubelet, needs_turn, Gate::Rolled(name));
-    }
-    let mut ends: Vec<Gate> = turns.end().into_iter().collect();
-    for (number, batch) in batches(roll, &workers).iter().enumerate() {
-        for name in batch {
-            turns.add(items_of(chains, name), needs_turn, Gate::Batch(number));
-        }
-        ends.push(Gate::Batch(number));
-    }
-    if ends.is_empty() && prepared {
-        ends.push(Gate::Prepared);
-    }
-    ends
-}
-
-/// All nodes are prepared before any is changed. Returns whether there is anything to prepare.
-///
-/// Unpacking images can stall etcd for seconds, so members take turns, after the other nodes, which may share their hosts.
-fn prepare_first(spec: &ClusterSpec, chains: &mut [Chain]) -> bool {
-    let mut groups: Vec<Vec<&mut [Item]>> = vec![Vec::new()];
-    for (node, chain) in spec.nodes.iter().zip(chains.iter_mut()) {
-        let window = chain.items.iter().position(in_window).unwrap_or(chain.items.len());
-        let Some(first) = chain.items.iter().position(|item| item.verdict.is_change()) else { continue };
-        chain.items[first].waits.push(Gate::AllPreflightPassed);
-        if first < window {
-            let preparations = &mut chain.items[..window];
-            if spec.is_member(node) { groups.push(vec![preparations]) } else { groups[0].push(preparations) }
-        }
-    }
-    let (mut turns, last) = (Turns::default(), groups.len() - 1);
-    for (number, group) in groups.into_iter().enumerate() {
-        let gate = if number == last { Gate::Prepared } else { Gate::Downloaded(number) };
-        group.into_iter().for_each(|items| turns.add(items, |_| true, gate.clone()));
-    }
-    let prepared = turns.end().is_some();
-    for chain in chains.iter_mut().filter(|_| prepared) {
-        if let Some(first) = chain.items.iter_mut().find(|item| in_window(item)) {
-            first.waits.push(Gate::Prepared);
-        }
-    }
-    prepared
-}
-
-/// The steps of a control plane's servers, if they have their own turn, and the rest.
-fn parts(items: &mut [Item]) -> (&mut [Item], &mut [Item]) {
-    let last = items.iter().position(|item| item.step.as_str() == LAST_OF_SERVER);
-    items.split_at_mut(last.map_or(0, |last| last + 1))
-}
-
-/// Workers that are out of service at the same time, in order: at most the allowed number, never all of the cluster,
-/// and never all of a zone with several workers. Workers without a zone count as one zone.
-fn batches(roll: &Roll, workers: &[NodeName]) -> Vec<Vec<NodeName>> {
-    let zone = |name: &NodeName| roll.spec.node(name).and_then(|node| node.zone.as_ref());
-    let all = roll.spec.workers().count();
-    let at_once = roll.input.terms.max_unavailable.of(all).min(all.saturating_sub(1).max(1));
-    let mut left = workers.to_vec();
-    let mut batches = Vec::new();
-    while !left.is_empty() {
-        let mut batch: Vec<NodeName> = Vec::new();
-        left.retain(|worker| {
-            let size = roll.spec.workers().filter(|node| node.zone.as_ref() == zone(worker)).count();
-            let taken = batch.iter().filter(|other| zone(other) == zone(worker)).count();
-            let fits = batch.len() < at_once && (size == 1 || taken + 1 < size);
-            if fits {
-                batch.push(worker.clone());
-            }
-            !fits
-        });
-        batches.push(batch);
-    }
-    batches
-}
-
-/// Whether an item belongs to a node's turn, and not to its preparations.
-fn in_window(item: &Item) -> bool {
-    let before = ["upgrade.fetch", "upgrade.flags", "upgrade.backup"];
-    item.verdict.is_change() && item.step.as_str().starts_with("upgrade.") && !before.contains(&item.step.as_str())
 }

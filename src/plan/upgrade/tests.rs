@@ -193,7 +193,7 @@ impl World {
             later: &self.later,
             terms: RollTerms { max_unavailable: self.max_unavailable, ..RollTerms::default() },
         };
-        build(&input).unwrap()
+        crate::plan::check::passed(build(&input).unwrap())
     }
 
     #[track_caller]
@@ -298,7 +298,7 @@ fn upgrade_has_a_fixed_order() {
     };
     assert_eq!(["cp1", "cp2", "w1"].map(applies), [true, false, false]);
     // Every gate that an item waits for is opened by another one.
-    let opened: Vec<&Gate> = plan.items().filter_map(|(_, item)| item.opens.as_ref()).collect();
+    let opened: Vec<&Gate> = plan.items().flat_map(|(_, item)| item.opens.gates()).collect();
     for gate in plan.items().flat_map(|(_, item)| &item.waits).filter(|gate| **gate != Gate::AllPreflightPassed) {
         assert!(opened.contains(&gate), "{gate:?}");
     }
@@ -310,7 +310,7 @@ fn etcd_members_download_one_at_a_time() {
     let turn = |node: &str| {
         let items = || plan.items().filter(|(owner, _)| **owner == Owner::Node(name(node))).map(|(_, item)| item);
         let first = items().find(|item| item.verdict.is_change()).unwrap();
-        (first.waits.last().unwrap().clone(), items().find_map(|item| item.opens.clone()).unwrap())
+        (first.waits.last().unwrap().clone(), items().find_map(|item| item.opens.gates().first().cloned()).unwrap())
     };
     for worker in ["w1", "w2"] {
         assert_eq!(turn(worker), (Gate::AllPreflightPassed, Gate::Downloaded(0)));

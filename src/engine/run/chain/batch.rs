@@ -145,7 +145,7 @@ impl Walk<'_> {
             BatchEvent::Done(index) => {
                 let (item, op) = ops[index];
                 self.op_finished(item, op, clock.op_began.map_or(0.0, |began| began.elapsed().as_secs_f64()));
-                let last = ops.get(index + 1).is_none_or(|(next, _)| next.step != item.step);
+                let last = ops.get(index + 1).is_none_or(|(next, _)| !std::ptr::eq(*next, item));
                 if last {
                     clock.items += 1;
                     let seconds = clock.step_began.map_or(0.0, |began| began.elapsed().as_secs_f64());

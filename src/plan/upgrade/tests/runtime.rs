@@ -35,7 +35,7 @@ fn new_runtime_is_rolled_out_node_by_node() {
     // All nodes have the packages before the first is out of service.
     let prepared = plan
         .items()
-        .filter(|(_, item)| matches!(item.opens, Some(Gate::Downloaded(_) | Gate::Prepared)))
+        .filter(|(_, item)| matches!(item.opens.gates(), [Gate::Downloaded(_) | Gate::Prepared]))
         .map(|(_, item)| &item.step);
     assert_eq!(prepared.map(|step| step.as_str()).collect::<Vec<_>>(), ["upgrade.fetch"; 6]);
     let ops = plan.items().flat_map(|(_, item)| item.verdict.ops()).map(|op| op.what.as_str()).collect::<Vec<_>>();

@@ -2,12 +2,14 @@
 
 /// Keys with secret values, and the suffixes of others.
 const SECRET: [&str; 2] = ["auth", "authorization"];
-const SECRET_ENDS: [&str; 11] = [
+const SECRET_ENDS: [&str; 13] = [
     "accesskey",
     "apikey",
     "credential",
     "credentials",
+    "keydata",
     "pass",
+    "passphrase",
     "passwd",
     "password",
     "privatekey",
@@ -18,7 +20,7 @@ const SECRET_ENDS: [&str; 11] = [
 
 /// Whether a text contains a private key in PEM format.
 pub fn has_private_key(text: &str) -> bool {
-    text.contains("PRIVATE KEY-----")
+    text.contains("PRIVATE KEY-----") || text.contains("PRIVATE KEY BLOCK-----")
 }
 
 /// Whether a key such as `X-Api-Key` or `registryPassword` has a secret value.
@@ -37,13 +39,45 @@ pub fn value(key: &str, value: &str) -> String {
 /// A line of TOML, YAML, JSON or `KEY=VALUE`, up to its first secret value. Each format ends values differently, so the rest of
 /// the line is hidden, too.
 pub fn line(line: &str) -> String {
-    let line = without_logins(line);
+    let mut line = without_logins(line);
+    if let Some(at) = secret_start(&line) {
+        line.replace_range(at.., "***");
+    }
     let secret = line.match_indices(['=', ':']).find(|(at, _)| {
         is_secret(line[..*at].trim_end().trim_end_matches(['"', '\''])) && !line[at + 1..].trim().is_empty()
     });
     match secret {
         Some((at, _)) => format!("{}***", &line[..line.len() - line[at + 1..].trim_start().len()]),
         None => line,
+    }
+}
+
+/// Where a private key starts, or the value in `--password VALUE`.
+fn secret_start(line: &str) -> Option<usize> {
+    let pem = has_private_key(line).then(|| line.find("-----").unwrap_or_default());
+    let of_flag = line.match_indices(" --").find_map(|(at, _)| {
+        let (flag, value) = line[at + 1..].split_once(' ')?;
+        let value = value.trim_start();
+        let is_value = !value.is_empty() && !value.starts_with(['-', '\\']);
+        (is_value && !flag.contains('=') && is_secret(flag)).then(|| line.len() - value.len())
+    });
+    [pem, line.find("AGE-SECRET-KEY-1"), of_flag].into_iter().flatten().min()
+}
+
+/// Masks the lines of one text in their order, because a private key has several.
+#[derive(Default)]
+pub struct Lines {
+    in_key: bool,
+}
+
+impl Lines {
+    /// The next line, as by [`line()`].
+    pub fn mask(&mut self, text: &str) -> String {
+        let shown = if self.in_key { "***".to_owned() } else { line(text) };
+        if has_private_key(text) {
+            self.in_key = text.rfind("-----BEGIN") > text.rfind("-----END");
+        }
+        shown
     }
 }
 
@@ -93,6 +127,10 @@ mod tests {
             ("registryPassword: SECRET", "registryPassword: ***"),
             ("endpoint = [\"https://robot:SECRET@mirror/v2\"]", "endpoint = [\"https://***@mirror/v2\"]"),
             ("deb https://SECRET@packages/deb /", "deb https://***@packages/deb /"),
+            ("    client-key-data: SECRET", "    client-key-data: ***"),
+            ("agent login --user me --password SECRET", "agent login --user me --password ***"),
+            ("echo AGE-SECRET-KEY-1SECRET > key", "echo ***"),
+            ("tls: -----BEGIN PRIVATE KEY-----\nSECRET\n-----END PRIVATE KEY-----", "tls: ***"),
             ("https://hook/?token=SECRET", "https://hook/?token=***"),
         ] {
             assert_eq!(line(text), shown);
@@ -107,6 +145,7 @@ mod tests {
             "config_path = \"/etc/containerd/certs.d\"",
             "authorization-mode: Node,RBAC",
             "token:",
+            "agent login --password-stdin --token --user me",
         ] {
             assert_eq!(line(text), text);
         }

@@ -40,7 +40,8 @@ pub fn judge(block: &Block, context: &Context<'_>) -> Verdict {
         return Verdict::Satisfied;
     }
     let mut diff: Vec<String> = remark.into_iter().collect();
-    diff.extend(diff::lines(&there, &wanted));
+    let is_private = matches!(context.seen.files.get(path), Some(FileSeen::File { mode, .. }) if mode & 0o004 == 0);
+    diff.extend(if is_private { diff::private_lines(&there, &wanted) } else { diff::lines(&there, &wanted) });
     let what = format!("update block {} in {path}", block.name);
     op::change(diff, vec![op::node("block.write", what, script(block), op::QUICK_S)])
 }
@@ -167,5 +168,14 @@ mod tests {
             sh(testing::script(&change(world.judge("w1", |context| judge(&block, context))), 0)).unwrap();
             assert_eq!(std::fs::read_to_string(&path).unwrap(), [header, &ours, rest].concat());
         }
+    }
+
+    #[test]
+    fn old_lines_of_a_private_file_are_masked() {
+        let (mut world, block) = (World::bare(), block("/etc/agent", &["new"]));
+        world.file(&block.path, &with_block("", "hosts", &["hunter2".to_owned()]));
+        let Some(FileSeen::File { mode, .. }) = world.seen.files.get_mut(&block.path) else { panic!("a file") };
+        *mode = 0o600;
+        assert_eq!(change(world.judge("w1", |context| judge(&block, context))).diff, ["- ***", "+ new"]);
     }
 }

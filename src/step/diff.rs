@@ -16,18 +16,24 @@ const MOST: usize = 200;
 /// configuration files take far less time.
 const LONGEST: Duration = Duration::from_millis(500);
 
-/// Removed (`- …`) and added (`+ …`) lines, without unchanged ones. Passwords are masked.
+/// Removed (`- …`) and added (`+ …`) lines, without unchanged ones. Passwords and private keys are masked.
 pub fn lines(old: &str, new: &str) -> Vec<String> {
     let diff = TextDiff::configure().timeout(LONGEST).diff_lines(old, new);
+    let (mut of_old, mut of_new) = (mask::Lines::default(), mask::Lines::default());
     let mut lines: Vec<String> = diff
         .iter_all_changes()
         .filter_map(|change| {
-            let sign = match change.tag() {
-                ChangeTag::Delete => '-',
-                ChangeTag::Insert => '+',
-                ChangeTag::Equal => return None,
-            };
-            Some(format!("{sign} {}", mask::line(change.value().trim_end_matches('\n'))))
+            let line = change.value().trim_end_matches('\n');
+            match change.tag() {
+                ChangeTag::Delete => Some(format!("- {}", of_old.mask(line))),
+                ChangeTag::Insert => Some(format!("+ {}", of_new.mask(line))),
+                ChangeTag::Equal => {
+                    // It may start or end a key.
+                    of_old.mask(line);
+                    of_new.mask(line);
+                    None
+                }
+            }
         })
         .collect();
     if lines.len() > MOST {
@@ -121,5 +127,13 @@ mod tests {
             let new = "image = 2\nLICENSE=\n";
             assert_eq!(private_lines(&format!("{new}{old}\n"), new), [format!("- {shown}")]);
         }
+    }
+
+    #[test]
+    fn private_keys_are_masked() {
+        let file =
+            |key: &str, last: &str| format!("-----BEGIN PRIVATE KEY-----\n{key}\n-----END PRIVATE KEY-----\n{last}\n");
+        assert_eq!(lines(&file("OLD", "a"), &file("NEW", "b")), ["- ***", "+ ***", "- a", "+ b"]);
+        assert_eq!(lines("", &file("NEW", "b")), ["+ ***", "+ ***", "+ ***", "+ b"]);
     }
 }

@@ -23,7 +23,8 @@ pub fn judge(id: &StepId, title: &str, script: &Script, context: &Context<'_>) -
             let said = String::from_utf8_lossy(&answer.stdout).trim().chars().take(200).collect::<String>();
             let said = if said.is_empty() { String::new() } else { format!(": {}", mask::line(&said)) };
             let mut diff = vec![format!("~ check failed with exit status {}{said}", answer.code)];
-            diff.extend(script.run.lines().map(|line| format!("$ {line}")));
+            let mut lines = mask::Lines::default();
+            diff.extend(script.run.lines().map(|line| format!("$ {}", lines.mask(line))));
             let limit = u32::try_from(script.timeout.duration().as_secs()).unwrap_or(u32::MAX).max(1);
             let run = proxy::exports(context.spec) + &script.run;
             op::change(diff, vec![op::node("script.run", title, run, limit).found(Finding::Symptoms)])
@@ -59,5 +60,15 @@ mod tests {
             digest_of(world.judge("w1", |context| judge(&id, "clock", &script, context)))
         };
         assert_eq!(digest("12:00"), digest("12:01"));
+    }
+
+    #[test]
+    fn secrets_in_a_script_are_masked() {
+        let (mut world, id) = (World::bare(), StepId::new("site.agent"));
+        world.seen.commands.insert(id.to_string(), CommandSeen { code: 1, stdout: Vec::new() });
+        let run = "PASSWORD=x\necho '-----BEGIN PRIVATE KEY-----\nx\n-----END PRIVATE KEY-----'\nls";
+        let script = Script { check: "false".into(), run: run.into(), timeout: "1m".parse().unwrap() };
+        let planned = change(world.judge("w1", |context| judge(&id, "agent", &script, context)));
+        assert_eq!(planned.diff[1..], ["$ PASSWORD=***", "$ echo '***", "$ ***", "$ ***", "$ ls"]);
     }
 }

@@ -8,6 +8,7 @@ use std::{
     time::Duration,
 };
 
+use base64::{Engine as _, engine::general_purpose::STANDARD};
 use bytes::Bytes;
 use rcgen::{KeyPair, PublicKeyData};
 use sha2::{Digest, Sha256};
@@ -17,13 +18,16 @@ use crate::{
     model::{
         backup::Schedule,
         ca::CaDigest,
+        encryption,
         etcd::EtcdLayout,
         hex::{Hex, sha256},
         mode::Mode,
         node::{NodeSpec, Role},
+        op::{Op, Work},
         version::KubeVersion,
     },
-    render::schedule::{self, FAILURES, FOLDER, GOOD},
+    node::{restore, upgrade},
+    render::schedule::{self, EXPECTED, FAILURES, FOLDER, GOOD, ORIGINS},
     step::testing::{self, programs},
     transport::{Attempt, Dial, Effect, Exit, Follow, Held, Limits, Observe, Output, Probe, Script, Stream},
 };
@@ -35,6 +39,15 @@ fn inside(root: &Path, script: &str) -> String {
     for (path, marked) in [("/etc/", ""), ("/var/lib/", ""), ("/run/", ""), ("/ ", "tar -C "), ("/$kb_path\"", "\"")] {
         script = script.replace(&format!("{marked}{path}"), &format!("{marked}{at}{path}"));
     }
+    script
+}
+
+fn uid(number: u8) -> String {
+    format!("{number:08x}-1111-4222-8333-444444444444")
+}
+
+fn text(op: Op) -> String {
+    let Work::Node { script, .. } = op.work else { panic!("an op of a node") };
     script
 }
 
@@ -59,10 +72,11 @@ impl Machine {
                 (
                     "crictl",
                     "for kb_last; do :; done\ncase $* in\n*' ps '* | 'ps '*) echo id ;;\n*'snapshot save'*)\n  \
-                     [ ! -e \"${0%/*}/broken\" ] || { echo no such member >&2; exit 1; }\n  cat \"${0%/*}/snapshot\" > \"$kb_last\" ;;\n\
+                     [ ! -e \"${0%/*}/broken\" ] || { echo no such member >&2; exit 1; }\n  \
+                     [ ! -e \"${0%/*}/meanwhile\" ] || . \"${0%/*}/meanwhile\"\n  cat \"${0%/*}/snapshot\" > \"$kb_last\" ;;\n\
                      *'snapshot status'*) echo '{\"hash\":7,\"revision\":12,\"totalKey\":3,\"totalSize\":4096}' ;;\nesac",
                 ),
-                ("curl", "cat \"${0%/*}/answer\""),
+                ("curl", "case $* in *count_only*) cat \"${0%/*}/answer\" ;; *) cat \"${0%/*}/namespace\" ;; esac"),
                 // The last two arguments are `-o FILE`.
                 ("age", "for kb_last; do :; done\ncat > \"$kb_last\""),
             ],
@@ -89,7 +103,19 @@ impl Machine {
         let script = schedule::script(&spec, &spec.nodes[0], &schedule)
             .replace("PATH=/usr/local/sbin", &format!("PATH={}:/usr/local/sbin", programs_in.display()));
         let script = inside(root.path(), &script);
-        Self { root, path, script, ca }
+        let machine = Self { root, path, script, ca };
+        machine.has_data(1);
+        machine
+    }
+
+    /// Different numbers are the data of different clusters.
+    fn has_data(&self, number: u8) {
+        let value = STANDARD.encode(format!("k8s\0\n\x0bkube-system\x12\0*${}2\0", uid(number)));
+        fs::write(self.at("programs/namespace"), format!(r#"{{"kvs":[{{"value":"{value}"}}],"count":"1"}}"#)).unwrap();
+    }
+
+    fn archives(&self) -> Vec<String> {
+        self.archive_names().into_iter().filter(|name| name.ends_with(schedule::SUFFIX)).collect()
     }
 
     fn ca(&self) -> CaDigest {
@@ -210,7 +236,7 @@ fn scheduled_backup_is_a_normal_archive() {
     let machine = Machine::keeping(7);
     assert!(machine.back_up(), "{:?}", fs::read_to_string(machine.at("run/kube-backup/said")));
     let names = machine.archive_names();
-    assert_eq!((names.len(), names[1].as_str()), (2, "last-good"), "{names:?}");
+    assert_eq!(names[1..], ["last-good", "last-origin", "origins"]);
     let path = machine.at(FOLDER).join(&names[0]);
     use std::os::unix::fs::PermissionsExt;
     assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
@@ -239,9 +265,11 @@ fn old_backups_are_deleted_only_after_a_good_one() {
     let old = ["lab-20200101-000000.backup.age", "lab-20200102-000000.backup.age", "lab-20200103-000000.backup.age"];
     let others = ["lab-prod-20200101-000000.backup.age", "mine.backup.age"];
     old.iter().chain(&others).for_each(|name| fs::write(folder.join(name), "").unwrap());
+    fs::write(machine.at(ORIGINS), old.map(|name| format!("{name} {}\n", uid(1))).concat()).unwrap();
     for (broken, text, why) in [
         ("broken", "", "no such member"),
         ("answer", r#"{"code":14,"message":"no leader"}"#, "has no quorum"),
+        ("namespace", r#"{"header":{}}"#, "no namespace kube-system"),
         // Unsigned backups aren't kept.
         ("../etc/kubernetes/pki/ca.key", "no key", "ca.key"),
     ] {
@@ -254,7 +282,7 @@ fn old_backups_are_deleted_only_after_a_good_one() {
             assert!(reported.contains(why) && reported.split(' ').next().unwrap().parse::<u64>().is_ok(), "{reported}");
         }
         assert!(old.iter().all(|name| folder.join(name).exists()));
-        assert_eq!(machine.archive_names().len(), 6, "no unfinished files are left: {:?}", machine.archive_names());
+        assert_eq!(machine.archive_names().len(), 7, "no unfinished files are left: {:?}", machine.archive_names());
         match was {
             Some(was) => fs::write(&path, was).unwrap(),
             None => fs::remove_file(&path).unwrap(),
@@ -265,4 +293,68 @@ fn old_backups_are_deleted_only_after_a_good_one() {
     assert!(left.contains(&old[2].to_owned()) && !left.contains(&old[1].to_owned()), "{left:?}");
     assert!(others.iter().all(|name| left.contains(&(*name).to_owned())), "other files stay: {left:?}");
     assert!(FAILURES.iter().all(|failure| !machine.at(failure).exists()), "it works again");
+}
+
+#[test]
+fn backups_of_other_data_never_replace_good_ones() {
+    let machine = Machine::keeping(1);
+    fs::create_dir_all(machine.at(FOLDER)).unwrap();
+    fs::write(machine.at(FOLDER).join("lab-20200101-000000.backup.age"), "of another cluster").unwrap();
+    assert!(machine.back_up() && machine.back_up());
+    let (good, last) = (machine.archives(), fs::read(machine.at(GOOD)).unwrap());
+    assert_eq!(good.len(), 2, "the unknown one, and the newest");
+    assert_eq!(fs::read_to_string(machine.at(ORIGINS)).unwrap(), format!("{} {}\n", good[1], uid(1)));
+
+    // etcd started empty, and got the objects of a new cluster.
+    machine.has_data(2);
+    assert!(!machine.back_up());
+    assert!(fs::read_to_string(machine.at(FAILURES[1])).unwrap().contains("etcd has lost the data"));
+    assert_eq!((machine.archives(), fs::read(machine.at(GOOD)).unwrap()), (good.clone(), last));
+
+    // After a reset, another cluster has the same name.
+    fs::write(machine.at("var/lib/kbootstrap/cluster.toml"), format!("id = \"{}\"\n", Hex([2; 16]))).unwrap();
+    assert!(machine.back_up() && machine.back_up());
+    assert_eq!((&machine.archives()[..2], machine.archives().len()), (&good[..], 3));
+
+    // The first data is restored.
+    machine.has_data(1);
+    let fence = text(restore::fence(&testing::spec()));
+    let forget = fence.lines().find(|line| line.contains(EXPECTED)).unwrap();
+    testing::sh(&inside(machine.root.path(), forget)).unwrap();
+    assert!(machine.back_up());
+    assert_eq!((machine.archives().len(), machine.archives().contains(&good[1])), (3, false));
+}
+
+#[test]
+fn backup_before_a_change_replaces_only_one_of_the_same_data() {
+    let machine = Machine::keeping(1);
+    let op = testing::World::live("cp1").judge("cp1", |context| upgrade::keep("upgrade", "", context));
+    let script = inside(machine.root.path(), &text(op)).replace("-d \"/$kb_apart_pki", "-d \"/nowhere");
+    let origins = |data: u8| {
+        machine.has_data(data);
+        testing::sh_with(&script, &[("PATH", &machine.path)]).unwrap();
+        let folders = fs::read_dir(machine.at(upgrade::FOLDER)).unwrap().map(|entry| entry.unwrap().path());
+        let mut all: Vec<String> = folders.map(|folder| fs::read_to_string(folder.join("origin")).unwrap()).collect();
+        all.sort();
+        all.concat()
+    };
+    assert_eq!([origins(1), origins(1)], [uid(1) + "\n", uid(1) + "\n"]);
+    assert_eq!(origins(2), format!("{}\n{}\n", uid(1), uid(2)));
+}
+
+#[test]
+fn snapshot_is_taken_again_if_the_keys_change_meanwhile() {
+    let machine = Machine::keeping(1);
+    let (keys, hook) = (machine.at(encryption::PATH), machine.at("programs/meanwhile"));
+    fs::create_dir_all(keys.parent().unwrap()).unwrap();
+    fs::write(&keys, "- name: key2\n- name: key1\n").unwrap();
+    let taken = machine.at("taken");
+    fs::write(&hook, format!("echo '- name: key2' > {}; echo >> {}", keys.display(), taken.display())).unwrap();
+    assert!(machine.back_up(), "{:?}", fs::read_to_string(machine.at("run/kube-backup/said")));
+    assert_eq!(fs::read_to_string(taken).unwrap().lines().count(), 2);
+    let archive = fs::read(machine.at(FOLDER).join(&machine.archives()[0])).unwrap();
+    assert!(String::from_utf8_lossy(&archive).contains(r#""keys": ["key2"]"#));
+    fs::write(&hook, format!("echo >> {}", keys.display())).unwrap();
+    assert!(!machine.back_up());
+    assert!(fs::read_to_string(machine.at(FAILURES[1])).unwrap().contains("kept changing"));
 }

@@ -45,7 +45,9 @@ pub fn room_of_a_member(snapshot: Snapshot) -> u64 {
 /// Stops etcd and the API server of a control plane, and moves all their files aside.
 pub fn fence(spec: &ClusterSpec) -> Op {
     let forget = shell::file(include_str!("restore/forget_subnet.sh"), &[]);
-    let script = [set_aside_script("", Some(spec.etcd), false), forget].join("\n");
+    // Scheduled backups accept the restored data, whatever etcd had at their last run.
+    let accept = format!("rm -f {}", render::schedule::EXPECTED);
+    let script = [set_aside_script("", Some(spec.etcd), false), accept, forget].join("\n");
     op::node("node.set-aside", "stop etcd and the API server, and move their data aside", script, SET_ASIDE_S)
 }
 

@@ -6,7 +6,7 @@
 
 use serde_json::json;
 
-use super::{HEADER, etcd, proxy, s3, snapshot};
+use super::{HEADER, proxy, s3, snapshot};
 use crate::{
     model::{
         backup::{AgeRecipient, ArchiveName, MANIFEST, PartName, SCHEMA, SIGNATURE, SIGNER, Schedule},
@@ -23,6 +23,10 @@ pub const FOLDER: &str = "/var/lib/kbootstrap/backup/scheduled";
 pub const SUFFIX: &str = ArchiveName::SUFFIX;
 /// One line about the last successful backup: Unix time, name, revision, keys.
 pub const GOOD: &str = "/var/lib/kbootstrap/backup/scheduled/last-good";
+/// A line for each archive: its name, and the [origin](snapshot::origin) of its data.
+pub const ORIGINS: &str = "/var/lib/kbootstrap/backup/scheduled/origins";
+/// The cluster's id and the origin of its data at the last successful backup. A restore deletes it.
+pub const EXPECTED: &str = "/var/lib/kbootstrap/backup/scheduled/last-origin";
 /// Why the last attempt failed: Unix time and message. It is written to memory first, because the disk may be full.
 pub const FAILURES: [&str; 2] = ["/run/kube-backup/failure", "/var/lib/kbootstrap/backup/scheduled/last-failure"];
 
@@ -52,8 +56,8 @@ pub fn script(spec: &ClusterSpec, node: &NodeSpec, schedule: &Schedule) -> Strin
             ("kb_lock", &snapshot::LOCK),
             ("kb_draft", &snapshot::draft(spec.etcd)),
             ("kb_identity", &super::identity::PATH),
-            ("kb_encryption", &crate::model::encryption::PATH),
-            ("kb_etcd_url", &etcd::loopback_url(node)),
+            ("kb_origins", &ORIGINS),
+            ("kb_expected", &EXPECTED),
             ("kb_manifest", &MANIFEST),
             ("kb_schema", &SCHEMA),
             ("kb_cluster", &spec.name),
@@ -68,7 +72,7 @@ pub fn script(spec: &ClusterSpec, node: &NodeSpec, schedule: &Schedule) -> Strin
         ],
     );
     let mut parts = vec![
-        etcd::credentials(spec.etcd),
+        snapshot::origin(spec.etcd, node),
         snapshot::parts(spec.etcd, &spec.image_repository, node),
         snapshot::sign(),
         back_up,

@@ -4,6 +4,7 @@ use super::{etcd, images, s3};
 use crate::{
     model::{
         backup::{MANIFEST, SIGNATURE, SIGNER},
+        encryption,
         etcd::EtcdLayout,
         image::ImageRepository,
         node::NodeSpec,
@@ -54,8 +55,14 @@ pub fn parts(etcd: EtcdLayout, repository: &ImageRepository, node: &NodeSpec) ->
     shell::function("kb_take_snapshot", &take(etcd, repository, node))
         + &shell::file(
             include_str!("snapshot/parts.sh"),
-            &[("kb_data", &etcd.data_folder()), ("kb_excluded", &excluded)],
+            &[("kb_data", &etcd.data_folder()), ("kb_excluded", &excluded), ("kb_encryption", &encryption::PATH)],
         )
+}
+
+/// Defines the function `kb_origin`, which prints what identifies the data in the node's own member.
+pub fn origin(etcd: EtcdLayout, node: &NodeSpec) -> String {
+    let function = shell::file(include_str!("snapshot/origin.sh"), &[("kb_etcd_url", &etcd::loopback_url(node))]);
+    etcd::credentials(etcd) + &function + "\n"
 }
 
 /// Defines the function `kb_sign`, which signs the manifest in `$kb_new` with the key of the cluster's CA.

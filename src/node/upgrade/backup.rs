@@ -14,7 +14,7 @@ const BACKUP_S: u32 = 600;
 pub const FOLDER: &str = "/var/lib/kbootstrap/backup";
 
 /// Takes a snapshot through this node's member, checks it, and stores it with `/etc/kubernetes`. It replaces an earlier
-/// backup for the same upgrade, which stays until the new one is complete.
+/// backup of the same data for the same upgrade, which stays until the new one is complete.
 pub fn backup(from: KubeVersion, to: KubeVersion, context: &Context<'_>) -> Op {
     keep(&format!("upgrade-{from}-{to}"), "", context)
 }
@@ -23,6 +23,7 @@ pub fn backup(from: KubeVersion, to: KubeVersion, context: &Context<'_>) -> Op {
 pub fn keep(name: &str, check: &str, context: &Context<'_>) -> Op {
     let folder = format!("{FOLDER}/{name}");
     let script = [
+        snapshot::origin(context.spec.etcd, context.node),
         shell::function(
             "kb_take_snapshot",
             &snapshot::take(context.spec.etcd, &context.spec.image_repository, context.node),

@@ -54,9 +54,24 @@ case $kb_count in
     ;;
 esac
 
-kb_now=$(date +%s)
+# If the same cluster has other data than at the last backup, etcd has lost it. Such a backup must not become the last
+# good one.
+kb_uid=$(kb_origin) || {
+  echo 'etcd has no namespace kube-system' >&2
+  exit 1
+}
+if grep -qs "^$kb_id " "$kb_expected" && ! grep -qxF "$kb_id $kb_uid" "$kb_expected"; then
+  echo "etcd has lost the data of the earlier backups: restore one. To back up the new data, delete $kb_expected" >&2
+  exit 1
+fi
+
+# No archive is overwritten.
+while
+  kb_now=$(date +%s)
+  kb_name=$kb_cluster-$(date -u -d "@$kb_now" +%Y%m%d-%H%M%S)$kb_suffix
+  [ -e "$kb_folder/$kb_name" ]
+do sleep 1; done
 kb_prepare_parts
-kb_keys=$(sed -n 's/^ *- name: \([A-Za-z0-9.-]*\)$/"\1"/p' "$kb_encryption" 2> /dev/null | paste -s -d , -)
 cat > "$kb_new/$kb_manifest" << EOF
 {
   "schema": "$kb_schema",
@@ -76,7 +91,6 @@ EOF
 kb_sign
 
 # An archive gets its name when it is complete and synced to disk. This node can't decrypt it.
-kb_name=$kb_cluster-$(date -u -d "@$kb_now" +%Y%m%d-%H%M%S)$kb_suffix
 set --
 for kb_recipient in $kb_recipients; do set -- "$@" -r "$kb_recipient"; done
 {
@@ -88,7 +102,10 @@ for kb_recipient in $kb_recipients; do set -- "$@" -r "$kb_recipient"; done
   echo 'the archive is incomplete' >&2
   exit 1
 }
-sync -d "$kb_new/archive"
+printf '%s %s\n' "$kb_name" "$kb_uid" >> "$kb_origins"
+printf '%s %s\n' "$kb_id" "$kb_uid" > "$kb_new/expected"
+sync -d "$kb_new/archive" "$kb_new/expected" "$kb_origins"
+mv -T "$kb_new/expected" "$kb_expected"
 mv -T "$kb_new/archive" "$kb_folder/$kb_name"
 sync -d "$kb_folder"
 
@@ -98,11 +115,15 @@ mv -T "$kb_new/good" "$kb_good"
 rm -rf "$kb_new" "$kb_failure" "$kb_kept_failure"
 
 # Old archives are deleted only after a successful backup, so a cluster that can no longer be backed up keeps what it
-# has. The new archive counts too.
+# has. The new archive counts too. Archives of other data, or of unknown origin, stay.
 kb_archives() {
   # shellcheck disable=SC2010 # Names with unusual characters are no archives.
   ls "$kb_folder" | grep "^$kb_cluster-[0-9]\{8\}-[0-9]\{6\}$kb_suffix_pattern\$"
 }
-kb_archives | grep -vxF "$kb_name" | sort -r | tail -n "+$kb_keep" | while read -r kb_old; do
-  rm -f "$kb_folder/$kb_old"
-done
+kb_archives | grep -vxF "$kb_name" | sed "s/\$/ $kb_uid/" | grep -xFf "$kb_origins" | sort -r | tail -n "+$kb_keep" |
+  while read -r kb_old _; do rm -f "$kb_folder/$kb_old"; done
+while read -r kb_old kb_its; do
+  if [ -e "$kb_folder/$kb_old" ]; then printf '%s %s\n' "$kb_old" "$kb_its"; fi
+done < "$kb_origins" > "$kb_origins.new"
+sync -d "$kb_origins.new"
+mv -T "$kb_origins.new" "$kb_origins"

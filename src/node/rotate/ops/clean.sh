@@ -7,4 +7,4 @@ for kb_pki in "$kb_asides"/*/kubernetes/pki; do
   done
   rm -rf "$kb_pki/rotation"
 done
-rm -rf "$kb_backup" "$kb_backup.new" "$kb_rotation.draft" "$kb_rotation"
+rm -rf "$kb_backup" "$kb_backup.new" "$kb_backup.old" "$kb_rotation.draft" "$kb_rotation"

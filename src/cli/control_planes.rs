@@ -59,7 +59,7 @@ impl Access {
         reach::target(node, self.accept_new_host_keys, self.sudo_password.as_ref())
     }
 
-    /// Observes all control planes, with more to read on each.
+    /// Observes all control planes, with more to read on each and on the witness.
     pub async fn look(&self, reads: &[Read]) -> ControlPlanes {
         let Self { spec, connector, .. } = self;
         let ask = Ask::new(reads).with_admin_conf();
@@ -95,7 +95,7 @@ impl Access {
             gathered.into_iter().map(|(name, node)| (name, node.observation)).collect();
         // Only the witness knows the state of its etcd member.
         if let Some(witness) = layout::present(spec, None, &observations).and_then(|name| spec.node(&name)) {
-            let ask = Ask::facts();
+            let ask = Ask::new(reads);
             let asked = gather::Target { name: witness.name.clone(), ssh: self.target(witness), ask, keep: false };
             let seen = gather::observe(Arc::clone(connector), vec![asked]).await;
             observations.extend(seen.into_iter().map(|(name, node)| (name, node.observation)));

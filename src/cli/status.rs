@@ -27,8 +27,8 @@ use crate::{
         node::Role,
         observe::Observation,
     },
-    node::etcd_takeover,
-    plan::{convert, layout},
+    node::{certificates, etcd_takeover},
+    plan::{convert, expiry, layout},
     render::images,
     transport::Reuse,
     ui::{self, EtcdStatus, Live as Screen, NodeState, NodeStatus, Status as Shown, print},
@@ -135,7 +135,8 @@ fn now() -> String {
 /// Observes the cluster once.
 async fn look(access: &Access) -> (ControlPlanes, Cluster, Shown) {
     let scheduled = access.spec.backup.schedule.is_some();
-    let reads = if scheduled { vec![backup::kept_read()] } else { Vec::new() };
+    let mut reads = vec![certificates::read()];
+    reads.extend(scheduled.then(backup::kept_read));
     let seen = access.look(&reads).await;
     let cluster = seen.cluster().await;
     let mut shown = shown(&seen, &cluster);
@@ -221,6 +222,7 @@ fn shown(seen: &ControlPlanes, cluster: &Cluster) -> Shown {
         version: (!live.version.is_empty()).then(|| live.version.clone()),
         nodes,
         conditions: all,
+        warnings: expiry::notices(&settled, &seen.observations),
     }
 }
 

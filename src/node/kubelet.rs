@@ -31,7 +31,7 @@ const REGISTRATION: [&str; 2] = ["register-with-taints", "node-labels"];
 pub fn reads() -> Vec<Read> {
     let file = |path: &str| Read::File { path: path.to_owned(), content: ContentRead::Always };
     let due = Read::File { path: DUE.to_owned(), content: ContentRead::Never };
-    vec![file(CONFIG), file(FLAGS), kubelet_certificate::read(), due]
+    vec![file(CONFIG), file(FLAGS), kubelet_certificate::read(), super::certificates::read(), due]
 }
 
 /// Shell code to run before a change of kubelet's files.

@@ -17,7 +17,7 @@ use crate::{
 
 pub const PATH: &str = "/var/lib/kubelet/pki/kubelet.crt";
 
-/// How long before its expiry `up` renews it.
+/// How long before its expiry `up` replaces it, if it couldn't be [renewed with all others](super::certificates) earlier.
 const SOON_S: i64 = 30 * 24 * 3600;
 
 pub fn read() -> Read {

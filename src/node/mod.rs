@@ -4,6 +4,7 @@
 //! [`reads`] and [`judge`] handle every step of a node, including the general steps in [`step`](crate::step). Ops that need the API
 //! are in [`api::ops`](crate::api::ops).
 
+pub mod certificates;
 mod cri_dockerd;
 pub mod encryption;
 pub mod etcd;

@@ -13,6 +13,20 @@ use crate::{
 
 const RENEW_S: u32 = 180;
 const RESTART_S: u32 = 600;
+/// Exists from the renewal of a control plane's certificates until its servers have restarted. The files alone don't show
+/// that the controller manager and the scheduler still use the old ones.
+pub const UNFINISHED: &str = "/var/lib/kbootstrap/stamps/renewal-unfinished";
+
+/// Creates [`UNFINISHED`].
+pub fn begin() -> Op {
+    let script = format!("kb_write {UNFINISHED} 644 root:root true");
+    op::node("certs.begin", "record that its servers must restart", script, op::QUICK_S)
+}
+
+/// Deletes [`UNFINISHED`].
+pub fn end() -> Op {
+    op::node("certs.end", "record that its servers have restarted", format!("rm -f {UNFINISHED}"), op::QUICK_S)
+}
 
 /// Sets `$kb_token` where kubeadm reads a token but doesn't use it.
 fn no_token() -> String {

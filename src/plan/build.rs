@@ -4,7 +4,7 @@ mod gates;
 
 use std::{borrow::Cow, collections::BTreeMap};
 
-use super::{basis::Basis, encryption, layout, signing_keys};
+use super::{basis::Basis, encryption, expiry, firewall, layout, signing_keys};
 use crate::{
     cluster,
     model::{
@@ -69,6 +69,7 @@ pub(super) fn item(step: &Step, verdict: Verdict) -> Item {
 /// Judges a node's steps. A probe stays in the plan only if a later step needs what it checks, and a repository without
 /// a valid key blocks only the installation of packages.
 pub(super) fn node_items(steps: &[Step], context: &Context) -> Vec<Item> {
+    let steps = firewall::with_unlisted(steps, context);
     let judged: Vec<&Step> = steps.iter().filter(|step| step.only.fits(&context.seen.facts.os)).collect();
     let mut items: Vec<Item> = judged.iter().map(|step| item(step, node::judge(step, context))).collect();
     let changes = |wanted: fn(&StepKind) -> bool| {
@@ -134,6 +135,7 @@ pub(super) fn notices(input: &Input) -> Vec<Notice> {
     }
     let spec = input.spec;
     notices.extend(spec.release.notice().map(|text| Notice { node: None, text, hint: None }));
+    notices.extend(expiry::notices(spec, input.observations));
     notices.extend(layout::becomes_witness(spec, input.cluster, input.observations));
     if let Some((text, hint)) = layout::zone_of_too_many(spec) {
         notices.push(Notice { node: None, text, hint: Some(hint) });

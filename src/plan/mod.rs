@@ -8,6 +8,8 @@ pub mod convert;
 pub mod defrag;
 pub mod encryption;
 pub mod expand;
+pub mod expiry;
+mod firewall;
 pub mod fixed;
 pub mod layout;
 pub mod propose;

@@ -41,17 +41,22 @@ pub struct Found<'a> {
 /// In one that is down, all at once: there is nothing left to disrupt, and a single etcd member with a new certificate
 /// has no quorum.
 pub fn build(input: &Input, found: Found<'_>) -> Plan {
+    of_nodes(input, found, |_| true)
+}
+
+/// The same for some of the nodes.
+pub(super) fn of_nodes(input: &Input, found: Found<'_>, is_due: impl Fn(&NodeSpec) -> bool) -> Plan {
     let lives = matches!(input.cluster, Cluster::Live(_));
     let mut plan = Plan::default();
     let basis = Basis::of(input);
-    let mut members: Vec<&NodeSpec> = input.spec.members().collect();
+    let mut members: Vec<&NodeSpec> = input.spec.members().filter(|node| is_due(node)).collect();
     // etcd's witness comes last.
     members.sort_by_key(|node| !node.is_control_plane());
     for node in &members {
         let items = basis.items(input, node, CERTIFICATES, |context| items(context, found, lives));
         plan.chains.push(Chain { owner: Owner::Node(node.name.clone()), items });
     }
-    for node in input.spec.nodes.iter().filter(|node| !input.spec.is_member(node)) {
+    for node in input.spec.nodes.iter().filter(|node| !input.spec.is_member(node) && is_due(node)) {
         if let Some(Observation::Unknown { error, hint }) = input.observations.get(&node.name) {
             let text = format!("{error}. `kbootstrap up` renews its kubelet's certificate before it expires");
             plan.notices.push(Notice { node: Some(node.name.clone()), text, hint: hint.clone() });
@@ -98,7 +103,7 @@ fn items(context: &Context<'_>, found: Found<'_>, lives: bool) -> Vec<Item> {
         return vec![item(CERTIFICATES.0, CERTIFICATES.1, Verdict::Satisfied)];
     }
     let diff = "~ renew every certificate and its key, and keep a copy of the old ones";
-    let mut ops = vec![renew::certificates(context), kubelet_certificate::renew(Late::Kubelet)];
+    let mut ops = vec![renew::begin(), renew::certificates(context), kubelet_certificate::renew(Late::Kubelet)];
     let expired = found.kubelets.contains(&context.node.name);
     // Without valid credentials, the kubelet wouldn't start again, so it restarts when it gets new ones.
     ops.extend((!expired).then(upgrade::restart));
@@ -112,7 +117,7 @@ fn items(context: &Context<'_>, found: Found<'_>, lives: bool) -> Vec<Item> {
         ));
     }
     let servers = renew::servers(context);
-    let ops = vec![if lives { servers } else { servers.excused(Excuse::Repair) }];
+    let ops = vec![if lives { servers } else { servers.excused(Excuse::Repair) }, renew::end()];
     let diff = "~ restart etcd, API server, controller manager and scheduler";
     let service = context.spec.etcd == EtcdLayout::Service;
     if !lives {

@@ -22,7 +22,7 @@ pub fn text(name: Name, spec: &ClusterSpec, node: &NodeSpec) -> Content {
         Name::CrictlConfig => render::crictl::config(spec, node),
         Name::EndpointConfig => render::endpoint::config(spec, node),
         Name::EndpointUnit => render::endpoint::unit(),
-        Name::FirewallScript => render::firewall::script(spec, node),
+        Name::FirewallScript => render::firewall::script(spec, node, &[]),
         Name::FirewallUnit => render::firewall::unit(),
         Name::NeedrestartConfig => render::packages::needrestart(),
         other => unreachable!("`{}` is not of shape {}", other.as_str(), "text"),

@@ -1,6 +1,6 @@
 //! The connections between nodes, and how to open a machine's own firewall for them.
 
-use std::fmt;
+use std::{fmt, net::IpAddr};
 
 use super::HEADER;
 use crate::model::cluster::{API_SERVER_PORT, ClusterSpec, KUBELET_PORT, NetworkKind};
@@ -112,9 +112,16 @@ fn command(firewall: &Firewall, opening: &Opening) -> String {
     }
 }
 
-/// The script of one node.
-pub fn script(spec: &ClusterSpec, node: &NodeSpec) -> String {
-    let openings: Vec<String> = openings(spec, node, &spec.nodes).iter().map(ToString::to_string).collect();
+/// Whether a [`script`] has an opening for this address.
+pub fn opens_for(script: &str, ip: &IpAddr) -> bool {
+    let start = format!("{ip} ");
+    script.split(['\n', '\'']).any(|line| line.starts_with(&start))
+}
+
+/// The script of one node. `unlisted` are nodes of the cluster that the inventory lacks.
+pub fn script(spec: &ClusterSpec, node: &NodeSpec, unlisted: &[NodeSpec]) -> String {
+    let others = spec.nodes.iter().chain(unlisted);
+    let openings: Vec<String> = openings(spec, node, others).iter().map(ToString::to_string).collect();
     let open = shell::file(include_str!("firewall/open.sh"), &[("kb_openings", &openings.join("\n"))]);
     ["#!/bin/sh\n", HEADER, &open, "\n"].concat()
 }
@@ -219,7 +226,7 @@ mod tests {
         );
         let mut spec = sample::cluster();
         spec.nodes.truncate(2);
-        sh_with(&format!("set -- {action}\n{}", script(&spec, &spec.nodes[0])), &[("PATH", &path)]).unwrap();
+        sh_with(&format!("set -- {action}\n{}", script(&spec, &spec.nodes[0], &[])), &[("PATH", &path)]).unwrap();
         std::fs::read_to_string(folder.path().join("log")).unwrap()
     }
 

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::{Paint, indented, table};
-use crate::api::ops::Condition;
+use crate::{api::ops::Condition, model::plan::Notice};
 
 /// The state of a node according to the cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
@@ -58,6 +58,8 @@ pub struct Status {
     pub version: Option<String>,
     pub nodes: Vec<NodeStatus>,
     pub conditions: Vec<Condition>,
+    /// What needs attention soon, but doesn't make the cluster unhealthy.
+    pub warnings: Vec<Notice>,
 }
 
 impl Status {
@@ -111,7 +113,11 @@ fn conditions(status: &Status, paint: Paint) -> String {
         let mark = if condition.holds { paint.green("ok  ") } else { paint.red("FAIL") };
         format!("{mark}  {}: {}\n", condition.name, indented(&condition.detail, 6))
     };
-    status.conditions.iter().map(line).collect()
+    let warning = |notice: &Notice| {
+        let hint = notice.hint.as_deref().map(|hint| format!("      hint: {hint}\n")).unwrap_or_default();
+        format!("{}  {}\n{hint}", paint.yellow("WARN"), indented(&notice.text, 6))
+    };
+    status.conditions.iter().map(line).chain(status.warnings.iter().map(warning)).collect()
 }
 
 fn cells(node: &NodeStatus) -> [String; 6] {
@@ -200,5 +206,13 @@ mod tests {
         let text = status(&absent, Paint { colour: false });
         assert!(text.starts_with("lab: absent\n  no control plane carries cluster state\n"));
         assert!(!absent.is_healthy());
+    }
+
+    #[test]
+    fn a_warning_leaves_the_cluster_healthy() {
+        let warning = Notice { node: None, text: "it expires".into(), hint: Some("renew it".into()) };
+        let all = Status { state: "live", warnings: vec![warning], ..Status::default() };
+        assert!(status(&all, Paint { colour: false }).ends_with("WARN  it expires\n      hint: renew it\n"));
+        assert!(all.is_healthy());
     }
 }

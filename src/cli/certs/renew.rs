@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use clap::Args;
 use time::OffsetDateTime;
 
-use super::status::{ASKED, files, script};
+use super::status::files;
 use crate::{
     cli::{Machines, Output, changing::Changing, open},
     engine::{Change, Desired, Failure, Needs, Rules, Survey, Workflow},
@@ -19,6 +19,7 @@ use crate::{
         step::{Only, Script, Step, StepId, StepKind},
         timeout::Timeout,
     },
+    node::certificates::{ASKED, script},
     plan::renew,
 };
 

@@ -10,12 +10,8 @@ use crate::{
     engine::Failure,
     error::ExitStatus,
     gather::{self, Ask, Target},
-    model::{
-        etcd::EtcdLayout,
-        invalid::Invalid,
-        observe::{Observation, Read},
-    },
-    pki, shell,
+    model::{etcd::EtcdLayout, invalid::Invalid, observe::Observation},
+    node::certificates::{self, ASKED},
     ui::{self, CertificateRow},
 };
 
@@ -56,14 +52,6 @@ impl FromStr for Left {
     }
 }
 
-/// The name of the script's answer in an observation.
-pub(super) const ASKED: &str = "certificates";
-
-/// Prints every file with certificates of the cluster: `@@ PATH`, then PEM.
-pub(super) fn script() -> String {
-    shell::file(include_str!("status.sh"), &[("kb_etcd_folder", &EtcdLayout::SERVICE_FOLDER)])
-}
-
 /// What uses the certificate in a file.
 fn user(path: &str) -> &'static str {
     let path = path.strip_prefix("/etc/kubernetes/").unwrap_or(path);
@@ -100,7 +88,7 @@ impl Status {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
         let spec = self.machines.inventory.spec()?;
         let password = open::sudo_password(&spec, &self.machines.inventory)?;
-        let read = [Read::Command { id: ASKED.to_owned(), script: script() }];
+        let read = [certificates::read()];
         let targets = spec.nodes.iter().map(|node| Target {
             name: node.name.clone(),
             ssh: reach::target(node, self.machines.accept_new_host_keys, password.as_ref()),
@@ -142,27 +130,23 @@ impl Status {
 pub(super) fn files(node: &str, said: &[u8], now: OffsetDateTime) -> Vec<CertificateRow> {
     let text = String::from_utf8_lossy(said);
     let mut rows = Vec::new();
-    for part in text.split("@@ ").skip(1) {
-        let (path, pem) = part.split_once('\n').unwrap_or((part, ""));
+    for (path, first) in certificates::files(&text) {
         let mut row = CertificateRow {
             node: node.to_owned(),
-            path: path.trim().to_owned(),
-            user: user(path.trim()),
+            path: path.to_owned(),
+            user: user(path),
             ..CertificateRow::default()
         };
-        match pki::certificates(pem.as_bytes()) {
-            Ok(all) => match all.into_iter().min_by_key(|certificate| certificate.not_after) {
-                Some(first) => {
-                    row.days = Some((first.not_after - now).whole_days());
-                    row.until = Some(first.not_after);
-                    row.serial = first.serial;
-                    row.issuer = first.issuer;
-                    row.subject = first.subject;
-                    row.ca = first.ca;
-                    row.expired = first.not_after <= now;
-                }
-                None => row.problem = Some("no certificate in this file".to_owned()),
-            },
+        match first {
+            Ok(first) => {
+                row.days = Some((first.not_after - now).whole_days());
+                row.until = Some(first.not_after);
+                row.serial = first.serial;
+                row.issuer = first.issuer;
+                row.subject = first.subject;
+                row.ca = first.ca;
+                row.expired = first.not_after <= now;
+            }
             Err(why) => row.problem = Some(why),
         }
         rows.push(row);
@@ -176,7 +160,7 @@ mod tests {
 
     #[test]
     fn script_is_valid_shell() {
-        let checked = std::process::Command::new("/bin/sh").args(["-n", "-c", &script()]).status();
+        let checked = std::process::Command::new("/bin/sh").args(["-n", "-c", &certificates::script()]).status();
         assert!(checked.unwrap().success());
     }
 

@@ -1,8 +1,9 @@
-//! Checks whether a control plane's certificates stay valid during an upgrade.
+//! Certificates in an upgrade: whether they stay valid until it's over, and the one that kubeadm doesn't renew.
 
 use crate::model::{etcd::EtcdLayout, op::Op};
+use crate::node::etcd_client;
 use crate::shell;
-use crate::step::op;
+use crate::step::{Context, op};
 
 const LOOK_S: u32 = 60;
 /// kubeadm never renews CAs. A day is more than any rolling upgrade takes.
@@ -16,4 +17,10 @@ pub fn outlive() -> Op {
         &[("kb_least", &LEAST_S), ("kb_member_folder", &EtcdLayout::SERVICE_FOLDER)],
     );
     op::node("probe.certificates", "check how long the certificates are valid".to_owned(), script, LOOK_S)
+}
+
+/// Renews the API server's client certificate for etcd. kubeadm leaves it out if etcd runs as a service.
+pub fn renew_etcd_client(context: &Context<'_>) -> Op {
+    let what = "renew the API server's client certificate for etcd";
+    op::node("etcd.renew-client", what, etcd_client::sign(context), op::QUICK_S)
 }

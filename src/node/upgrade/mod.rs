@@ -9,7 +9,7 @@ mod kubelet;
 mod packages;
 
 pub use backup::{FOLDER, backup, keep};
-pub use certificates::outlive;
+pub use certificates::{outlive, renew_etcd_client};
 pub use flags::try_flags;
 pub use kubeadm::{Etcd, Verb, upgrade};
 pub use kubelet::{RESTART, restart, restart_with_static_pods};

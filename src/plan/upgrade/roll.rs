@@ -15,7 +15,7 @@ use crate::{
         version::KubeVersion,
     },
     node::{
-        kubelet_certificate,
+        etcd_certificate, kubelet_certificate,
         upgrade::{self, Etcd, Stage, Verb},
     },
     plan::{
@@ -106,6 +106,7 @@ fn window(roll: &Roll, context: &Context<'_>, stage: &Stage, inside: Vec<Item>, 
     let around = |prefix| Away { spec: roll.spec, node: context.node, prefix };
     let (mut tools, mut servers, mut items) = (Vec::new(), Vec::new(), Vec::new());
     let control_plane = context.node.is_control_plane();
+    let has_service = roll.spec.etcd == EtcdLayout::Service && roll.spec.is_member(context.node);
     let last_served = control_plane && serving(roll).last() == Some(&context.node.name);
     if !stage.kubeadm && !stage.tools {
         tools.push(runs("upgrade.kubeadm-package", "the new kubeadm package", vec![upgrade::kubeadm_package(context)]));
@@ -116,6 +117,10 @@ fn window(roll: &Roll, context: &Context<'_>, stage: &Stage, inside: Vec<Item>, 
             items.push(runs("upgrade.config", "kubeadm's configuration has the new images and flags", vec![op]));
         }
         items.extend(around(if last_served { "upgrade." } else { "upgrade.server-" }).away());
+        if has_service {
+            let ops = vec![upgrade::renew_etcd_client(context)];
+            items.push(runs("upgrade.etcd-client", "its API server has a new certificate for etcd", ops));
+        }
         items.push(runs(
             "upgrade.kubeadm",
             "kubeadm upgrade",
@@ -147,6 +152,11 @@ fn window(roll: &Roll, context: &Context<'_>, stage: &Stage, inside: Vec<Item>, 
         items.push(drain(roll, &context.node.name));
     }
     items.extend(inside);
+    if has_service && !stage.is_done() {
+        // After the playbook's steps, which install the version of etcd that the member restarts with.
+        let ops = vec![etcd_certificate::renew(context, true)];
+        items.push(runs("upgrade.etcd-certificate", "its etcd member has a new certificate", ops));
+    }
     if !stage.is_done() {
         // kubeadm has just renewed a control plane's other certificates.
         let ops = vec![kubelet_certificate::renew(Late::Kubelet), restart(roll, context.node)];

@@ -401,6 +401,24 @@ fn a_witness_has_a_member_of_etcd_and_no_api_server() {
 }
 
 #[test]
+fn certificates_of_the_etcd_service_are_renewed_in_the_turn_of_their_node() {
+    let mut world = World::new("1.31.13");
+    assert!(changes(&world.plan(), "cp1").iter().all(|step| !step.starts_with("upgrade.etcd-c")), "kubeadm does that");
+    world.spec.etcd = crate::model::etcd::EtcdLayout::Service;
+    world.spec.witness = Some(name("w1"));
+    let plan = world.plan();
+    let of_server = ["upgrade.etcd-client", "upgrade.kubeadm"];
+    let of_member = ["upgrade.drain", "upgrade.etcd-certificate", "upgrade.healthy"];
+    for node in ["cp1", "cp3", "w1"] {
+        let steps = changes(&plan, node);
+        let at = |step: &str| steps.iter().position(|other| other == step);
+        assert!(of_member.map(|step| at(step).unwrap()).is_sorted(), "{steps:?}");
+        assert_eq!(at(of_server[0]).map(|at| steps[at + 1].as_str()), (node != "w1").then_some(of_server[1]));
+    }
+    assert!(changes(&plan, "w2").iter().all(|step| !step.starts_with("upgrade.etcd")));
+}
+
+#[test]
 fn a_batch_leaves_every_zone_a_worker() {
     let mut world = World::new("1.31.13");
     let zone = |world: &mut World, node: &str, zone: &str| {

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::{api::ops::Condition, ui};
+use crate::{api::ops::Condition, model::plan::Notice, ui};
 
 /// The whole document.
 #[derive(Debug, Serialize)]
@@ -20,6 +20,8 @@ pub struct Document<'a> {
     healthy: bool,
     nodes: Vec<Node<'a>>,
     conditions: &'a [Condition],
+    /// They don't affect `healthy`.
+    warnings: &'a [Notice],
 }
 
 #[derive(Debug, Serialize)]
@@ -64,6 +66,7 @@ pub fn status(status: &ui::Status) -> Document<'_> {
         healthy: status.is_healthy(),
         nodes: status.nodes.iter().map(node).collect(),
         conditions: &status.conditions,
+        warnings: &status.warnings,
     }
 }
 

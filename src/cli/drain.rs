@@ -19,7 +19,8 @@ pub struct DrainOptions {
     #[arg(help_heading = "Drain options")]
     on_blocked: Blocked,
 
-    /// Also evict pods that lose local data, and pods without a controller, which nothing re-creates
+    /// Also evict pods that lose local data, and pods without a controller, which nothing re-creates; also remove a node that
+    /// has local volumes
     #[arg(long, help_heading = "Drain options")]
     delete_local_data: bool,
 }

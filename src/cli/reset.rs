@@ -25,8 +25,8 @@ pub struct Reset {
     #[arg(long, value_name = "NAME", help_heading = "Run options")]
     yes_delete: Option<ClusterName>,
 
-    /// Also delete the cluster's keys, Secrets and data, and the packages of Kubernetes and of the local proxy; encrypted
-    /// backups stay
+    /// Also delete the cluster's keys, Secrets, etcd data and audit logs, and the packages of Kubernetes and of the local
+    /// proxy; the data of volumes, images and encrypted backups stay
     #[arg(long)]
     purge: bool,
 

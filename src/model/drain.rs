@@ -40,6 +40,24 @@ pub struct NodePod {
     pub held_by: Vec<String>,
 }
 
+/// A PersistentVolume with its data on one node's disks.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NodeVolume {
+    pub name: String,
+    /// `namespace/name` of the claim that has it, or last had it.
+    pub claim: Option<String>,
+    /// Its folder or device, unless a CSI driver manages it.
+    pub path: Option<String>,
+}
+
+impl fmt::Display for NodeVolume {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let claim = self.claim.as_ref().map_or_else(|| "no claim".to_owned(), |claim| format!("claim {claim}"));
+        let path = self.path.as_ref().map(|path| format!(", in {path}")).unwrap_or_default();
+        write!(f, "{} ({claim}{path})", self.name)
+    }
+}
+
 /// What a drain does with a pod.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fate {

@@ -10,7 +10,7 @@ mod rules;
 use super::kubeadm::{refuse_over_state, set_aside_script};
 pub use crate::step::write::ASIDE;
 use crate::{
-    model::{cluster::ClusterSpec, etcd::EtcdLayout, hex::Hex, observe::Seen, op::Op},
+    model::{cluster::ClusterSpec, etcd::EtcdLayout, hex::Hex, observe::Seen, op::Op, plan::Notice},
     render, shell,
     step::{apt, op},
 };
@@ -18,6 +18,9 @@ use crate::{
 /// The id of the read ([`Read::Command`](crate::model::observe::Read)) that finds leftovers: the id of a step with
 /// [`finding`] as its check.
 pub const FOUND: &str = "leave.found";
+
+/// Shell functions that delete nothing through a mount.
+const FOLDERS: &str = include_str!("leave/folders.sh");
 
 /// Includes removing all pods and their sandboxes.
 const RESET_S: u32 = 420;
@@ -44,6 +47,17 @@ pub fn found(seen: &Seen) -> Result<Vec<String>, String> {
     }
 }
 
+/// What `--purge` doesn't delete.
+pub fn left_by_purge() -> Notice {
+    let text = format!(
+        "--purge leaves the data of local and hostPath volumes (by default in /var/lib/local-storage), the container runtime \
+         with its images, the system's journal, encrypted backups in {}, and other file systems that are mounted below \
+         the cluster's folders",
+        render::schedule::FOLDER
+    );
+    Notice { node: None, text, hint: Some("before you hand a machine to someone else, wipe its disks".to_owned()) }
+}
+
 /// Stops a control plane's API server gracefully: it removes itself from the Service's endpoints and finishes its
 /// requests. kubelet stops first, because it would restart the API server.
 pub fn stop_api_server(identity: Hex<16>) -> Op {
@@ -56,7 +70,7 @@ pub fn reset(identity: Hex<16>, etcd: EtcdLayout, keep: bool) -> Op {
     let mut script = set_aside_script(&check_cluster(identity), Some(etcd), false);
     if !keep {
         // The cluster still has all of it, and a machine that left the cluster mustn't keep the keys of its CAs.
-        script = [&script, "rm -rf \"$kb_aside\""].join("\n");
+        script = [&script, FOLDERS, "kb_parts \"$kb_aside\" rm -rf"].join("\n");
     }
     op::node("node.reset", "stop kubelet and remove pods and cluster state", script, RESET_S)
 }

@@ -2,6 +2,7 @@
 //! nodes, and a health check of the rest. Pure.
 
 mod guard;
+mod volumes;
 
 use std::collections::BTreeMap;
 
@@ -12,7 +13,7 @@ use super::{
 use crate::{
     model::{
         cluster::{ClusterSpec, NodeSpec},
-        drain::{DrainPolicy, Fate, NodePod},
+        drain::{DrainPolicy, Fate, NodePod, NodeVolume},
         facts::EtcdMember,
         hex::Hex,
         live::{Cluster, Live, LiveNode},
@@ -51,6 +52,8 @@ pub struct Leaving<'a> {
     pub node: &'a NodeSpec,
     /// The pods on it. `None` if the API has no such node.
     pub pods: Option<&'a [NodePod]>,
+    /// The volumes on its disks.
+    pub volumes: &'a [NodeVolume],
     pub terms: &'a Terms,
 }
 
@@ -194,6 +197,7 @@ impl<'a> View<'a> {
         if !matches!(items[0].verdict, Verdict::Satisfied) {
             return items;
         }
+        items.extend(volumes::refusal(self));
         items.push(item("remove.cordon", "no new pods", self.cordon()));
         items.push(item("remove.drain", "its pods run elsewhere", self.drain()));
         if self.holds_member() {
@@ -355,7 +359,8 @@ impl<'a> View<'a> {
     fn notices(&self) -> Vec<Notice> {
         let spec = self.leaving.input.spec;
         let notice = |text: String, hint: &str| Notice { node: None, text, hint: Some(hint.to_owned()) };
-        let mut notices = Vec::new();
+        let mut notices = Vec::from_iter(volumes::notice(self));
+        notices.extend(self.leaving.terms.purge.then(leave::left_by_purge));
         if let Some(Observation::Unknown { error, .. }) = self.leaving.input.observations.get(self.name())
             && !self.leaving.terms.dead
             && self.live.is_some()

@@ -52,6 +52,9 @@ pub fn reset(spec: &ClusterSpec, observations: &BTreeMap<NodeName, Observation>,
         };
         plan.chains.push(Chain { owner: Owner::Node(node.name.clone()), items });
     }
+    if purge {
+        plan.notices.push(leave::left_by_purge());
+    }
     after_preflight(&mut plan);
     plan
 }

@@ -13,6 +13,7 @@ mod convert;
 mod docker;
 mod docs;
 mod drift;
+mod expiry;
 mod faults;
 mod firewall;
 mod fixed;

@@ -1,10 +1,11 @@
 //! What a cluster leaves on a node apart from its state: how to find it and how to remove it.
 
-use super::rules;
+use super::{FOLDERS, rules};
 use crate::{
     model::{
         backup::ArchiveName,
         cluster::{ClusterSpec, NetworkKind},
+        etcd::EtcdLayout,
     },
     render::{
         containerd, cri_dockerd, crictl, endpoint, firewall, identity, network::LINKS, packages, proxy, schedule,
@@ -48,10 +49,11 @@ const OWN: &[&str] = &[
     "/run/flannel",
     crate::node::static_pods::LAST_GOOD,
     security::POLICIES,
-    security::AUDIT_LOGS,
-    "/var/log/pods",
-    "/var/log/containers",
+    crate::node::renew::UNFINISHED,
 ];
+
+/// Folders of the kubelet that may be links, or disks of their own.
+const LOGS: &str = "/var/log/pods /var/log/containers";
 
 /// Files that belong to the packages, and are removed with them.
 const OF_PACKAGES: &[&str] = &[
@@ -74,12 +76,17 @@ fn held(spec: &ClusterSpec) -> Vec<String> {
 /// Read-only shell code that prints a line for each thing that exists.
 pub fn finding(spec: &ClusterSpec, purge: bool) -> String {
     let own: Vec<&str> = OWN.iter().copied().chain([identity::PATH]).collect();
+    let fate = if purge { "deleted".to_owned() } else { format!("moved to {}", write::ASIDE) };
     let mut parts = vec![
+        FOLDERS.to_owned(),
         shell::function("kb_find_rules", &rules::finding()),
         shell::file(
             include_str!("clean/find.sh"),
             &[
                 ("kb_own", &own.join(" ")),
+                ("kb_logs", &LOGS),
+                ("kb_audit", &security::AUDIT_LOGS),
+                ("kb_audit_fate", &fate),
                 ("kb_with_lines", &WITH_LINES.join(" ")),
                 ("kb_links", &LINKS.join(" ")),
                 ("kb_unit", &endpoint::UNIT),
@@ -112,6 +119,7 @@ pub fn script(spec: &ClusterSpec, purge: bool) -> String {
     };
     let mut parts = vec![
         apt::FUNCTIONS.to_owned(),
+        FOLDERS.to_owned(),
         shell::function("kb_remove_rules", &rules::removing()),
         shell::file(
             include_str!("clean/remove.sh"),
@@ -125,6 +133,9 @@ pub fn script(spec: &ClusterSpec, purge: bool) -> String {
                 ("kb_routed", &routed.join(" ")),
                 ("kb_with_lines", &WITH_LINES.join(" ")),
                 ("kb_own", &OWN.join(" ")),
+                ("kb_logs", &LOGS),
+                ("kb_audit", &security::AUDIT_LOGS),
+                ("kb_purge", &purge),
                 ("kb_packages", &held(spec).join(" ")),
                 ("kb_stamps", &write::STAMPS),
             ],
@@ -142,10 +153,14 @@ pub fn script(spec: &ClusterSpec, purge: bool) -> String {
 }
 
 /// The shell function `kb_with_secrets`, which runs a command for each path with old keys, certificates, Secrets or etcd
-/// data.
+/// data. Expects [`FOLDERS`].
 pub(super) fn secrets() -> String {
     shell::file(
         include_str!("clean/secrets.sh"),
-        &[("kb_identity_file", &identity::PATH), ("kb_encrypted", &ArchiveName::SUFFIX)],
+        &[
+            ("kb_identity_file", &identity::PATH),
+            ("kb_encrypted", &ArchiveName::SUFFIX),
+            ("kb_service_data", &EtcdLayout::Service.data_folder()),
+        ],
     )
 }

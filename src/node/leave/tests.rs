@@ -7,6 +7,8 @@ use crate::{
     },
 };
 
+mod folders;
+
 const SAVED: &str = r#"*filter
 :INPUT ACCEPT [0:0]
 :FORWARD ACCEPT [0:0]
@@ -124,7 +126,7 @@ fn purge_deletes_all_secrets() {
         let whole = if action == "echo" { finding(&spec, true) } else { clean::script(&spec, true) };
         assert!(whole.contains(&function) && whole.contains(&call));
         assert!(!clean::script(&spec, false).contains("kb_with_secrets"));
-        let text = format!("{function}\n{call}").replace("/var/lib/kbootstrap", root.to_str().unwrap());
+        let text = format!("{FOLDERS}\n{function}\n{call}").replace("/var/lib/kbootstrap", root.to_str().unwrap());
         sh_with(&text, &[]).unwrap()
     };
     let wanted = ["aside", "stamps", "backup/rotate-ca", "backup/scheduled/.new"]
@@ -164,7 +166,8 @@ fn the_proxy_stops_although_other_units_are_missing() {
     let root = folder.path();
     let path = silent(root);
     programs(root, &[("systemctl", "echo \"$*\" >> \"${0%/*}/log\"\ncase $* in *disable*) exit 1 ;; esac")]);
-    let script = clean::script(&World::bare().spec, false).replace("/etc/hosts", "/nowhere");
+    let script =
+        clean::script(&World::bare().spec, false).replace("/etc/hosts", "/nowhere").replace("/var/log/", "/nowhere/");
     sh_with(&script, &[("PATH", &path)]).unwrap();
     let log = std::fs::read_to_string(root.join("log")).unwrap();
     assert!(log.contains("stop kube-endpoint.service\n") && log.contains("stop kube-firewall.service\n"), "{log}");
@@ -183,7 +186,9 @@ fn only_our_lines_are_removed() {
     )
     .unwrap();
     let path = silent(root);
-    let script = clean::script(&World::bare().spec, false).replace("/etc/hosts", hosts.to_str().unwrap());
+    let script = clean::script(&World::bare().spec, false)
+        .replace("/etc/hosts", hosts.to_str().unwrap())
+        .replace("/var/log/", "/nowhere/");
     sh_with(&script, &[("PATH", &path)]).unwrap();
     assert_eq!(std::fs::read_to_string(&hosts).unwrap(), "127.0.0.1 localhost\n5.6.7.8 b\n");
 }
@@ -197,7 +202,7 @@ fn holds_and_packages_are_removed_when_dpkg_is_free() {
         std::fs::remove_file(machine.at(real)).unwrap();
     }
     let spec = World::bare().spec;
-    machine.run_locked(&clean::script(&spec, false)).unwrap();
+    machine.run_locked(&clean::script(&spec, false).replace("/var/log/", "/nowhere/")).unwrap();
     assert_eq!(machine.installed(), ["kubelet 1.30.14-1.1"]);
     machine.run_locked(&clean::script(&spec, true)).unwrap();
     assert!(machine.installed().is_empty());

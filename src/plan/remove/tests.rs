@@ -18,6 +18,7 @@ struct World {
     observations: BTreeMap<NodeName, Observation>,
     live: Live,
     pods: Vec<NodePod>,
+    volumes: Vec<NodeVolume>,
     terms: Terms,
 }
 
@@ -72,7 +73,7 @@ impl World {
             dead: false,
             replaced: false,
         };
-        Self { spec, observations, live, pods: Vec::new(), terms }
+        Self { spec, observations, live, pods: Vec::new(), volumes: Vec::new(), terms }
     }
 
     fn seen(&mut self, node: &str) -> &mut Seen {
@@ -109,6 +110,7 @@ impl World {
             input: &input,
             node: leaving,
             pods: Some(&self.pods),
+            volumes: &self.volumes,
             terms: &self.terms,
         }))
     }
@@ -234,6 +236,23 @@ fn pods_that_lose_data_are_listed() {
         ["- pod default/db-0", "- pod default/db-1: emptyDir data (blocked by PodDisruptionBudget db)"]
     );
     assert!(change.disrupts.is_some());
+}
+
+#[test]
+fn volumes_without_pods_are_named() {
+    let mut world = World::new();
+    world.volumes = vec![NodeVolume { name: "pv".into(), claim: Some("shop/db-0".into()), path: None }];
+    assert_eq!(changes(&world.plan("w1"))[0], "!the data of these volumes is on w1: pv (claim shop/db-0)");
+    let notices = |world: &World| {
+        let plan = world.plan("w1");
+        assert_eq!(plan.refusals().count(), 0);
+        plan.notices.iter().map(|notice| notice.text.as_str()).collect::<Vec<_>>().join("\n")
+    };
+    (world.terms.drain.delete_local_data, world.terms.purge) = (true, true);
+    assert!(notices(&world).contains("w1's machine: pv (claim shop/db-0)\n--purge leaves the data of local"));
+    world.silent("w1");
+    (world.terms.drain.delete_local_data, world.terms.dead) = (false, true);
+    assert!(notices(&world).contains("is lost with w1: pv (claim shop/db-0)"));
 }
 
 /// After a removal, the same command changes nothing. If the node was dead, a new machine may have its address.

@@ -2,10 +2,11 @@
 
 use super::Lab;
 
-/// As root: `resign CERTIFICATE KEY CA CA-KEY` reissues a certificate with the same names, already expired.
+/// As root: `resign CERTIFICATE KEY CA CA-KEY` reissues a certificate with the same names, already expired, or valid for
+/// `$days`.
 const RESIGN: &str = r#"resign() {
   openssl x509 -in $1 -x509toreq -copy_extensions copy -signkey $2 2> /dev/null | openssl x509 -req -copy_extensions copy \
-    -CA $3 -CAkey $4 -set_serial 4711 -days 0 -out $1.new 2> /dev/null
+    -CA $3 -CAkey $4 -set_serial 4711 -days ${days:-0} -out $1.new 2> /dev/null
   mv $1.new $1
 }
 "#;
@@ -48,6 +49,12 @@ const RESTART: &str = r#"systemctl try-restart --no-block kbootstrap-etcd.servic
 crictl ps -q | xargs -r crictl stop -t 2 > /dev/null"#;
 
 impl Lab {
+    /// Makes the certificates of a control plane expire in this many days, except the CAs and those of its kubelet.
+    pub fn age_certificates(&self, node: &str, days: u32) {
+        self.ssh(node, &format!("sudo sh -eu -s << 'AS-ROOT'\ndays={days}\n{RESIGN}{CONTROL_PLANE}\nAS-ROOT"))
+            .success();
+    }
+
     /// Expires all certificates except the CAs, so that nothing in the cluster can be reached with one.
     pub fn expire_certificates(&self) {
         let root =

@@ -1,9 +1,11 @@
 # Prints a line for each thing that a cluster left on the machine, apart from its state. Changes nothing.
 #
-# The generated function kb_find_rules prints a line for each kind of firewall rules.
-for kb_path in $kb_own; do
-  if [ -e "$kb_path" ] || [ -L "$kb_path" ]; then echo "$kb_path"; fi
+# The generated function kb_find_rules prints a line for each kind of firewall rules. Expects `leave::FOLDERS`.
+for kb_path in $kb_own; do kb_parts "$kb_path" echo; done
+for kb_path in $kb_logs; do
+  if [ -n "$(kb_data "$kb_path" echo)" ]; then echo "$kb_path"; fi
 done
+if [ -n "$(kb_content "$kb_audit" echo)" ]; then echo "audit logs in $kb_audit, $kb_audit_fate"; fi
 for kb_path in $kb_with_lines; do
   if grep -qs '^# BEGIN kbootstrap ' "$kb_path"; then echo "lines in $kb_path"; fi
 done

@@ -1,6 +1,6 @@
 # Removes everything that a cluster left on the machine, apart from its state, its packages and its identity.
 #
-# The generated function kb_remove_rules removes its firewall rules. Expects `apt::FUNCTIONS`.
+# The generated function kb_remove_rules removes its firewall rules. Expects `apt::FUNCTIONS` and `leave::FOLDERS`.
 kb_work=$(mktemp -d)
 trap 'rm -rf "$kb_work"' EXIT
 # One at a time, because systemd 255 stops none of several units if one has no file. kube-firewall closes its ports when it
@@ -38,8 +38,12 @@ for kb_path in $kb_with_lines; do
     mv -fT "$kb_path.kbootstrap" "$kb_path"
   fi
 done
-# shellcheck disable=SC2086 # paths without spaces
-rm -rf $kb_own
+if [ "$kb_purge" = false ] && [ -n "$(kb_content "$kb_audit" echo)" ]; then
+  kb_new_aside -audit
+  kb_content "$kb_audit" mv -t "$kb_aside"
+fi
+for kb_path in $kb_logs "$kb_audit"; do kb_data "$kb_path" rm -rf; done
+for kb_path in $kb_own; do kb_parts "$kb_path" rm -rf; done
 # Mirrors of registries, which may have passwords.
 grep -ls '^# Written by kbootstrap' /etc/containerd/certs.d/*/hosts.toml | xargs -r rm -f
 systemctl daemon-reload

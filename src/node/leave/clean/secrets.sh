@@ -3,7 +3,10 @@
 kb_with_secrets() {
   for kb_path in /var/lib/kbootstrap/* /var/lib/kbootstrap/backup/* /var/lib/kbootstrap/backup/scheduled/* \
     /var/lib/kbootstrap/backup/scheduled/.[!.]*; do
-    case $kb_path in "$kb_identity_file" | */backup | */backup/scheduled | *"$kb_encrypted") continue ;; esac
-    if [ -e "$kb_path" ]; then "$@" "$kb_path"; fi
+    case $kb_path in
+      "$kb_identity_file" | */backup | */backup/scheduled | *"$kb_encrypted" | */lost+found) ;;
+      "$kb_service_data" | /var/lib/kbootstrap/aside) kb_data "$kb_path" "$@" ;;
+      *) kb_parts "$kb_path" "$@" ;;
+    esac
   done
 }

@@ -10,7 +10,11 @@ use crate::{
         KubeError,
         ops::{Actions, Setup},
     },
-    model::{drain::NodePod, name::NodeName, rolling::Rolling},
+    model::{
+        drain::{NodePod, NodeVolume},
+        name::NodeName,
+        rolling::Rolling,
+    },
 };
 
 /// The API's answer, later.
@@ -23,6 +27,13 @@ pub trait Backend {
     fn rolling<'a>(&'a self, desired: &'a Desired, survey: &'a Survey) -> Asking<'a, Rolling>;
 
     fn pods<'a>(&'a self, desired: &'a Desired, survey: &'a Survey, node: &'a NodeName) -> Asking<'a, Vec<NodePod>>;
+
+    fn volumes<'a>(
+        &'a self,
+        desired: &'a Desired,
+        survey: &'a Survey,
+        node: &'a NodeName,
+    ) -> Asking<'a, Vec<NodeVolume>>;
 
     /// The ops of one run.
     fn ops(&self, desired: &Desired, setup: Setup) -> Arc<dyn Ops>;
@@ -42,6 +53,15 @@ impl Backend for Real {
 
     fn pods<'a>(&'a self, desired: &'a Desired, survey: &'a Survey, node: &'a NodeName) -> Asking<'a, Vec<NodePod>> {
         desired.ask_pods(survey, node).boxed_local()
+    }
+
+    fn volumes<'a>(
+        &'a self,
+        desired: &'a Desired,
+        survey: &'a Survey,
+        node: &'a NodeName,
+    ) -> Asking<'a, Vec<NodeVolume>> {
+        desired.ask_volumes(survey, node).boxed_local()
     }
 
     fn ops(&self, desired: &Desired, setup: Setup) -> Arc<dyn Ops> {

@@ -6,8 +6,15 @@ use super::{Backend, Connections, Keep, MayChange, Survey};
 use crate::{
     api::{KubeError, Link, Route},
     model::{
-        ca::CaDigest, cluster::ClusterSpec, drain::NodePod, name::NodeName, node::NodeSpec, plan::Plan,
-        rolling::Rolling, ssh::SshTarget, step::Step,
+        ca::CaDigest,
+        cluster::ClusterSpec,
+        drain::{NodePod, NodeVolume},
+        name::NodeName,
+        node::NodeSpec,
+        plan::Plan,
+        rolling::Rolling,
+        ssh::SshTarget,
+        step::Step,
     },
     plan::{self, Scope, fixed},
     playbook::Playbook,
@@ -85,6 +92,14 @@ impl Desired {
     /// A request to the API failed.
     pub async fn pods(&self, survey: &Survey, node: &NodeName) -> Result<Vec<NodePod>, KubeError> {
         self.backend.pods(self, survey, node).await
+    }
+
+    /// The volumes on the disks of a node that leaves. Empty if the cluster isn't running.
+    ///
+    /// # Errors
+    /// A request to the API failed.
+    pub async fn volumes(&self, survey: &Survey, node: &NodeName) -> Result<Vec<NodeVolume>, KubeError> {
+        self.backend.volumes(self, survey, node).await
     }
 
     /// The input for a plan.

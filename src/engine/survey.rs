@@ -15,7 +15,7 @@ use crate::{
     gather::{self, Ask, Gathered, Looked},
     model::{
         cluster::ClusterSpec,
-        drain::NodePod,
+        drain::{NodePod, NodeVolume},
         etcd::EtcdLayout,
         live::Cluster,
         name::NodeName,
@@ -114,15 +114,29 @@ impl Desired {
         ask_patiently(Arc::new(self.link()), conf, async |client| api::rolling(&client).await).await
     }
 
-    /// The request goes through a control plane that stays, if one is connected.
     pub(super) async fn ask_pods(&self, survey: &Survey, leaving: &NodeName) -> Result<Vec<NodePod>, KubeError> {
+        self.ask_without(survey, leaving, async |client| api::node_pods(&client, leaving).await).await
+    }
+
+    pub(super) async fn ask_volumes(&self, survey: &Survey, leaving: &NodeName) -> Result<Vec<NodeVolume>, KubeError> {
+        let Some(live) = survey.cluster.live() else { return Ok(Vec::new()) };
+        self.ask_without(survey, leaving, async |client| api::node_volumes(&client, live, leaving).await).await
+    }
+
+    /// The request goes through a control plane that stays, if one is connected.
+    async fn ask_without<T>(
+        &self,
+        survey: &Survey,
+        leaving: &NodeName,
+        question: impl AsyncFn(::kube::Client) -> Result<T, KubeError>,
+    ) -> Result<T, KubeError> {
         let Some(conf) = &survey.admin_conf else { return Err(KubeError::Unreachable { tried: Vec::new() }) };
         let link = Arc::new(self.link());
         let stays = |name: &NodeName| name != leaving && self.spec.node(name).is_some_and(NodeSpec::is_control_plane);
         if let Some((name, connection)) = survey.connections.iter().find(|(name, _)| stays(name)) {
             link.adopt(name, Some(Arc::clone(connection))).await;
         }
-        ask_patiently(link, conf, async |client| api::node_pods(&client, leaving).await).await
+        ask_patiently(link, conf, question).await
     }
 
     async fn gather<'a>(

@@ -24,7 +24,7 @@ use crate::{
     exec::{Holder, NOT_LOCKED},
     model::{
         cluster::ClusterSpec,
-        drain::NodePod,
+        drain::{NodePod, NodeVolume},
         event::{Event, Outcome, Stamped},
         facts::{Etcd, EtcdMember},
         live::Cluster,
@@ -226,6 +226,15 @@ impl Backend for States {
 
     fn pods<'a>(&'a self, desired: &'a Desired, survey: &'a Survey, node: &'a NodeName) -> Asking<'a, Vec<NodePod>> {
         Real.pods(desired, survey, node)
+    }
+
+    fn volumes<'a>(
+        &'a self,
+        desired: &'a Desired,
+        survey: &'a Survey,
+        node: &'a NodeName,
+    ) -> Asking<'a, Vec<NodeVolume>> {
+        Real.volumes(desired, survey, node)
     }
 
     fn ops(&self, desired: &Desired, setup: Setup) -> Arc<dyn Ops> {

@@ -37,8 +37,8 @@ pub struct Options {
     #[command(flatten)]
     drain: DrainOptions,
 
-    /// Also delete the packages of Kubernetes and of the local proxy, and old keys, Secrets and data in /var/lib/kbootstrap;
-    /// encrypted backups stay
+    /// Also delete the packages of Kubernetes and of the local proxy, audit logs, and old keys, Secrets and data in
+    /// /var/lib/kbootstrap; the data of volumes, images and encrypted backups stay
     #[arg(long)]
     purge: bool,
 

@@ -119,16 +119,20 @@ impl Removal {
     /// Plans the removal.
     ///
     /// # Errors
-    /// The node's pods can't be listed.
+    /// The node's pods or volumes can't be listed.
     pub async fn plan(&self, desired: &Desired, survey: &Survey) -> Result<Plan, Error> {
         let pods = self.pods(desired, survey).await?;
+        let volumes = desired.volumes(survey, &self.node.name).await;
+        let volumes =
+            volumes.map_err(|why| Error::new(format!("list the volumes of {}", self.node.name)).cause(why))?;
         let mut after = layout::settled(&self.after, &survey.cluster, &survey.observations);
         // A replacement makes the number of control planes odd only for a moment, so the witness stays.
         if self.terms.replaced && survey.spec.etcd == EtcdLayout::Service && after.witness.is_none() {
             after.witness = layout::present(&after, survey.cluster.live(), &survey.observations);
         }
         let input = plan::Input { spec: &after, ..desired.input(survey) };
-        let leaving = Leaving { input: &input, node: &self.node, pods: pods.as_deref(), terms: &self.terms };
+        let leaving =
+            Leaving { input: &input, node: &self.node, pods: pods.as_deref(), volumes: &volumes, terms: &self.terms };
         Ok(remove::remove(&leaving))
     }
 

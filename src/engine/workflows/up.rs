@@ -18,7 +18,13 @@ use crate::{
 /// What prevents the change, or what failed.
 pub async fn run(session: &Session<'_>, desired: &Desired) -> Result<(ExitStatus, Option<Ready>), Failure> {
     let mut up = Up::default();
-    let ended = session.planned_like_up().run(desired, &mut up).await?;
+    let session = session.planned_like_up();
+    let mut ended = session.run(desired, &mut up).await?;
+    // A digest stands for one plan.
+    if up.renewal == Renewal::Follows && session.continues_after(ended) && session.expect.is_none() {
+        session.say("Certificates expire soon, and are renewed now.");
+        ended = session.run(desired, &mut Up::default()).await?;
+    }
     Ok((ended, up.ready.filter(|_| ended == ExitStatus::Done && up.was_incomplete)))
 }
 
@@ -26,6 +32,7 @@ pub async fn run(session: &Session<'_>, desired: &Desired) -> Result<(ExitStatus
 pub async fn preview(desired: &Desired, inventory: &Path) -> Plan {
     let survey = desired.observe(Connections::new(), Keep::ControlPlanes).await;
     let plan = build(desired, &survey, inventory).await;
+    let plan = plan::expiry::renewal(&desired.input(&survey), &plan).unwrap_or(plan);
     desired.unless_keys_changed(plan, &survey, inventory, MayChange::Nothing)
 }
 
@@ -35,12 +42,28 @@ struct Up {
     ready: Option<Ready>,
     /// Whether it wasn't before the first change.
     was_incomplete: bool,
+    renewal: Renewal,
+}
+
+/// Whether a run renews certificates. One with other changes leaves that to a second run.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Renewal {
+    #[default]
+    IfDue,
+    No,
+    Follows,
 }
 
 impl Workflow for Up {
     async fn plan(&mut self, change: &Change<'_>, survey: &Survey) -> Result<Plan, Failure> {
         self.ready = Ready::of(survey);
-        Ok(build(change.desired, survey, change.session.inventory).await)
+        let usual = build(change.desired, survey, change.session.inventory).await;
+        self.renewal = match plan::expiry::renewal(&change.desired.input(survey), &usual) {
+            Some(renewal) if self.renewal == Renewal::IfDue => return Ok(renewal),
+            Some(_) => Renewal::Follows,
+            None => Renewal::No,
+        };
+        Ok(usual)
     }
 
     async fn before(&mut self, change: &Change<'_>, survey: &Survey, _: &Plan) -> Result<(), Failure> {

@@ -47,6 +47,10 @@ pub struct Rest {
 /// Adds the steps that turn encryption on to the control planes' chains, after their files and flags, or what is left
 /// of them.
 pub fn turn_on(input: &Input, basis: &Basis<'_>, chains: &mut [Chain]) -> Rest {
+    // Commands such as `node remove` plan with a few of the steps, and leave the keys to `up`.
+    if !input.steps.values().flatten().any(|step| matches!(step.kind, StepKind::Action(Action::Encryption))) {
+        return Rest::default();
+    }
     let Cluster::Live(live) = input.cluster else { return from_plain(input, basis, chains) };
     let seen = keys::seen(live, &basis.facts);
     if input.spec.encryption.is_none() || keys::not_all(input.spec, live, &seen).is_some() {

@@ -139,7 +139,19 @@ fn members_after(plan: &mut Plan, view: &View<'_>) -> Vec<NodeName> {
             later.push(name.clone());
         }
     }
+    while let Some(name) = next_after(plan, &later) {
+        later.push(name.clone());
+    }
     later
+}
+
+/// Another node that waits for the turn of one of these. The leaving node must not wait for it.
+fn next_after<'a>(plan: &'a Plan, nodes: &[NodeName]) -> Option<&'a NodeName> {
+    let waits = |item: &Item| item.waits.iter().any(|gate| matches!(gate, Gate::Turn(node) if nodes.contains(node)));
+    plan.items().find_map(|(owner, item)| match owner {
+        Owner::Node(name) if waits(item) && !nodes.contains(name) => Some(name),
+        _ => None,
+    })
 }
 
 /// Whether an item starts to take the control plane down.

@@ -6,11 +6,11 @@ use super::Input;
 use crate::{
     model::{
         believed,
-        cluster::ClusterSpec,
         live::Cluster,
         name::NodeName,
-        observe,
-        op::{Keys, Late},
+        node::NodeSpec,
+        observe::{self, Observation},
+        op::{Impact, Keys, Late},
         plan::{Chain, Gate, Item, KeysGate, Owner, Plan, Verdict},
         step::{Action, StepId, StepKind},
     },
@@ -33,7 +33,7 @@ pub fn set(plan: &mut Plan, input: &Input, leader: &NodeName) {
         order.configure_first(plan);
     }
     order.nodes_first(plan);
-    order.take_turns(plan, input.spec);
+    order.take_turns(plan, input);
 }
 
 /// What the order depends on.
@@ -140,9 +140,11 @@ impl Order<'_> {
     ///
     /// New settings reach the cluster's configuration only after the running control planes work with them. Otherwise,
     /// later joins and upgrades would use settings that don't work.
-    fn take_turns(&self, plan: &mut Plan, spec: &ClusterSpec) {
+    ///
+    /// A voter that is down and will restart comes before all others. They must not stop until it's back.
+    fn take_turns(&self, plan: &mut Plan, input: &Input) {
+        let spec = input.spec;
         let is_member = |item: &Item| !self.forms_etcd && self.is(item, &[Action::EtcdMember]);
-        let disrupts = |item: &Item| matches!(&item.verdict, Verdict::Change(change) if change.disrupts.is_some());
         let needs_turn = |item: &Item| disrupts(item) || is_member(item) || self.is(item, &[Action::KubeadmPromote]);
         let mut turns = Turns::default();
         // Without a cluster the leader has nothing to disrupt, and joins wait for its init through another gate.
@@ -150,7 +152,13 @@ impl Order<'_> {
         let (joining, running): (Vec<_>, Vec<_>) = control_planes.partition(|node| {
             items_of(&mut plan.chains, &node.name).iter().any(|item| self.changes(item, &[Action::KubeadmPromote]))
         });
-        for node in running {
+        let first: Vec<&NodeSpec> =
+            spec.members().filter(|node| !joining.contains(node) && revives(plan, input, node)).collect();
+        for node in &first {
+            let needs_turn = |item: &Item| if node.is_control_plane() { needs_turn(item) } else { is_member(item) };
+            turns.add(items_of(&mut plan.chains, &node.name), needs_turn, Gate::Turn(node.name.clone()));
+        }
+        for node in running.into_iter().filter(|node| !first.contains(node)) {
             turns.add(items_of(&mut plan.chains, &node.name), needs_turn, Gate::Turn(node.name.clone()));
         }
         let works = turns.end();
@@ -165,7 +173,9 @@ impl Order<'_> {
             let items = items_of(&mut plan.chains, &node.name);
             let kubelets = items.iter_mut().filter(|item| self.changes(item, &[Action::KubeletConfig]));
             kubelets.for_each(|item| item.waits.extend(done.clone()));
-            turns.add(items, is_member, Gate::Turn(node.name.clone()));
+            if !first.contains(&node) {
+                turns.add(items, is_member, Gate::Turn(node.name.clone()));
+            }
         }
     }
 
@@ -184,6 +194,18 @@ impl Order<'_> {
     fn any(&self, plan: &Plan, actions: &[Action]) -> bool {
         plan.items().any(|(_, item)| self.changes(item, actions))
     }
+}
+
+/// Whether the plan restarts an etcd member that doesn't answer. One that joins disrupts nothing.
+fn revives(plan: &mut Plan, input: &Input, node: &NodeSpec) -> bool {
+    let Some(Observation::Seen(seen)) = input.observations.get(&node.name) else { return false };
+    let restarts = |item: &Item| item.has(Impact::StopsMember) && disrupts(item);
+    seen.facts.kubernetes.etcd.as_ref().is_none_or(|etcd| etcd.leader.is_none())
+        && items_of(&mut plan.chains, &node.name).iter().any(restarts)
+}
+
+fn disrupts(item: &Item) -> bool {
+    matches!(&item.verdict, Verdict::Change(change) if change.disrupts.is_some())
 }
 
 fn items(plan: &mut Plan) -> impl Iterator<Item = &mut Item> {

@@ -5,6 +5,10 @@
 //! COMMAND, which is an ssh to a real machine. All machines of that kind then return its output, with their own name,
 //! address, machine-id and MAC. FOLDER must contain `host_key`. The program writes `inventory.toml` and `known_hosts`
 //! there, prints `ready`, and serves until standard input ends.
+//!
+//! `fleet COUNT` only times the plan check.
+
+mod check;
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -152,11 +156,11 @@ impl Model {
     }
 }
 
-/// The nonce of an observing script: the word after the name of its frame.
+/// The nonce of an observing script.
 fn nonce(script: &[u8]) -> String {
     let text = String::from_utf8_lossy(script);
-    let after = text.split("observed 0 ' ").nth(1).expect("a script that observes");
-    after.split_whitespace().next().expect("a nonce").to_owned()
+    let (_, after) = text.split_once("kb_nonce=").expect("a script that observes");
+    after.lines().next().expect("a nonce").trim_matches('\'').to_owned()
 }
 
 fn replaced(text: &[u8], from: &[u8], to: &[u8]) -> Vec<u8> {
@@ -175,7 +179,7 @@ fn replaced(text: &[u8], from: &[u8], to: &[u8]) -> Vec<u8> {
 async fn main() {
     let mut arguments = std::env::args().skip(1);
     let count: usize = arguments.next().and_then(|text| text.parse().ok()).expect("how many machines");
-    let folder = arguments.next().expect("a folder to write to");
+    let Some(folder) = arguments.next() else { return check::measure(count) };
     let models: BTreeMap<String, Arc<Model>> = arguments.map(|text| model(&text)).collect();
     let key = russh::keys::load_secret_key(Path::new(&folder).join("host_key"), None).expect("a host key");
     let public = key.public_key().to_openssh().expect("a public key");

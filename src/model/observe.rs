@@ -3,10 +3,12 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+
 use super::{facts::Facts, hex::sha256, name::NodeName, secret::Secret};
 
 /// One thing to read on a node. Reads of one kind are batched into one command, and duplicates are read once.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Read {
     /// Metadata and digest of a file, and its content if requested.
     File { path: String, content: ContentRead },
@@ -23,7 +25,7 @@ pub enum Read {
 }
 
 /// When to include the content of a file.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum ContentRead {
     /// Never: metadata and digest only (secrets, big files).
     Never,

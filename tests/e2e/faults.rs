@@ -92,6 +92,7 @@ fn kill_at(lab: &Lab, point: &Point) -> bool {
     let last = run.seen.last().map(Value::to_string).unwrap_or_default();
     let stderr = run.kill();
     eprintln!("  killed at {what} (reached: {reached}): {last} {}", stderr.lines().last().unwrap_or_default());
+    lab.record(&["up"]);
     reached
 }
 

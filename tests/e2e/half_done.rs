@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::lab::{
-    Lab, Shape,
+    Lab, Shape, kills,
     running::{Running, is},
     until,
 };
@@ -70,6 +70,7 @@ fn up_fails_at(lab: &Lab, killers: Vec<Killer>, wanted: &[(&str, &str)]) {
         let found = failures.iter().any(|(owner, at, _)| owner == node && at == step);
         assert!(found, "{node} did not fail at {step}: {failures:?}\n{}", ended.stderr);
     }
+    lab.record(&["up"]);
 }
 
 /// The diff of a node's step in the plan.
@@ -122,6 +123,7 @@ fn interrupted_kubeadm_and_dpkg_are_repaired() {
     );
     until("the health check begins", RUN, || lab.kubectl("cp1", "-n kube-system get cm kbootstrap-tested").ok());
     run.kill();
+    lab.record(&["up"]);
     let again = lab.kbootstrap(&["up", &lab.inventory().display().to_string(), "--yes", "--wait"]);
     assert!(again.ok() && again.to_string().contains("probe: 4 nodes reach DNS"), "{again}");
     lab.assert_converged();
@@ -131,4 +133,20 @@ fn interrupted_kubeadm_and_dpkg_are_repaired() {
     lab.kubectl("cp1", other).success();
     let plan = lab.kbootstrap(&["plan", &lab.inventory().display().to_string()]).success();
     assert!(plan.contains("+ test pods check DNS"), "{plan}");
+}
+
+/// The smallest cluster with etcd as a service. Work continues on the nodes after a kill, so some moments may be missed.
+#[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
+fn killed_runs_with_a_witness_are_continued() {
+    let lab = Lab::up("half-done-witness", Shape::of(2, 1));
+    let moments = [
+        ("step-finished", "cp1", "endpoint.pki"),
+        ("op-started", "cp1", "kubernetes.init"),
+        ("op-started", "cp2", "kubernetes.join"),
+        ("op-started", "cluster", "cluster.health-check"),
+    ];
+    let missed = kills::killed(&lab, &["up", &lab.inventory().display().to_string(), "--yes", "--wait"], &moments);
+    assert!(missed.len() <= 2, "never reached: {missed:?}");
+    lab.assert_plan_is_empty(&lab.inventory().display().to_string());
 }

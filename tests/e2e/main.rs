@@ -4,6 +4,8 @@
 #[path = "../it/blocks.rs"]
 mod blocks;
 mod lab;
+#[path = "../it/recording.rs"]
+mod recording;
 
 mod acceptance;
 mod catalogue;

@@ -18,6 +18,8 @@ mod never_panics;
 mod node;
 mod platform;
 mod playbook;
+mod recorder;
+mod recording;
 mod reference;
 mod shell;
 mod ssh;

@@ -28,9 +28,9 @@ pub fn through_most_kills(lab: &Lab, arguments: &[&str], kills: &[Moment]) {
     assert!(missed.len() < 2.min(kills.len()), "too many moments missed: {missed:?}");
 }
 
-/// Returns the moments that no run reached.
+/// Like [`through_kills`], but returns the moments that no run reached.
 #[track_caller]
-fn killed(lab: &Lab, arguments: &[&str], kills: &[Moment]) -> Vec<Moment> {
+pub fn killed(lab: &Lab, arguments: &[&str], kills: &[Moment]) -> Vec<Moment> {
     let mut left = kills.to_vec();
     let began = Instant::now();
     loop {
@@ -45,6 +45,7 @@ fn killed(lab: &Lab, arguments: &[&str], kills: &[Moment]) -> Vec<Moment> {
             break;
         };
         run.kill();
+        lab.record(arguments);
         let (kind, owner, step) = left.remove(at);
         println!("  killed at {kind} of {step} on {owner}, {:.0} s", began.elapsed().as_secs_f32());
     }

@@ -18,6 +18,7 @@ mod key;
 pub mod kills;
 mod outcome;
 pub mod probe;
+mod record;
 pub mod released;
 pub mod running;
 mod signing_key;

@@ -15,6 +15,7 @@
 //! 3. `engine/workflows/up.rs` has `plan` compare the wanted state with the observed one. That asks `step`, `node` and `cluster`
 //!    for a verdict on each step: satisfied, a change with its ops, or refused with a reason. All of this is pure: no clock, no
 //!    files, no network.
+//!    `plan::check` refuses a plan whose gates allow an unsafe order.
 //! 4. `engine` takes the locks, observes again, asks the operator to confirm, and runs the plan. Ops on nodes run in batches
 //!    (`exec`, over `transport`), ops on the API in `api::ops`. `ui` shows the events.
 //! 5. `engine` observes once more. Any remaining difference is an error.

@@ -24,7 +24,7 @@ use crate::{
         plan::{Notice, Owner, Plan},
     },
     node::etcd_takeover,
-    plan::{convert, layout},
+    plan::{check, convert, layout},
 };
 
 /// How long to retry if the control planes answer but the cluster doesn't.
@@ -145,7 +145,7 @@ impl<'a> Change<'a> {
         if rules.quorum == Quorum::Majority {
             plan = self.desired.unless_keys_changed(plan, &survey, self.session.inventory, rules.may_change);
         }
-        Ok(Planned { survey, plan, rules })
+        Ok(Planned { survey, plan: check::unless_unsafe(plan), rules })
     }
 
     /// Observes everything. If all control planes answer but the cluster doesn't, it retries for a minute: after a reboot or an

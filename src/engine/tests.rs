@@ -46,6 +46,8 @@ use crate::{
     },
 };
 
+mod gates;
+
 /// An operator that records all messages.
 #[derive(Default)]
 pub struct Recorder {

@@ -321,6 +321,26 @@ mod tests {
     }
 
     #[test]
+    fn plans_of_random_clusters_pass_the_check() {
+        use crate::plan::check::tests::{
+            all_pass,
+            world::{World, shape},
+        };
+
+        all_pass(40, |random| {
+            let World { spec, observations, steps, .. } = &World::running(shape(random), random, 0.2, 0.0);
+            build(&Restoring {
+                spec,
+                observations,
+                usual: &Plan::default(),
+                steps,
+                archive: &archive(&[]),
+                laid: false,
+            })
+        });
+    }
+
+    #[test]
     fn a_disk_too_small_for_the_snapshot_is_refused() {
         let mut archive = archive(&[]);
         let part = |bytes| Part { name: PartName::Snapshot, bytes, sha256: String::new() };

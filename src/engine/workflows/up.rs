@@ -33,7 +33,7 @@ pub async fn preview(desired: &Desired, inventory: &Path) -> Plan {
     let survey = desired.observe(Connections::new(), Keep::ControlPlanes).await;
     let plan = build(desired, &survey, inventory).await;
     let plan = plan::expiry::renewal(&desired.input(&survey), &plan).unwrap_or(plan);
-    desired.unless_keys_changed(plan, &survey, inventory, MayChange::Nothing)
+    plan::check::unless_unsafe(desired.unless_keys_changed(plan, &survey, inventory, MayChange::Nothing))
 }
 
 #[derive(Default)]

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 use crate::model::{
     op::{Impact, Work},
-    plan::{Chain, Gate, Item, Owner, Plan, Verdict},
+    plan::{Chain, Gate, Item, Owner, Plan, Refusal, Verdict},
     step::StepId,
 };
 
@@ -52,6 +52,20 @@ impl std::fmt::Display for Place {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{} ({})", self.step, self.owner)
     }
+}
+
+/// The plan, with a refusal if it fails the check.
+pub fn unless_unsafe(mut plan: Plan) -> Plan {
+    let Err(fault) = check(&plan) else { return plan };
+    let hint = "if your own playbook skips or changes steps, try the built-in one. Otherwise this is a bug in kbootstrap: \
+                please report it with this plan";
+    let refusal = Refusal::new(format!("the plan isn't safe to run: {fault}"), hint);
+    let item = super::checked("plan.order", "the steps run in a safe order", Some(refusal));
+    match plan.chains.iter_mut().find(|chain| chain.owner == Owner::Cluster) {
+        Some(chain) => chain.items.insert(0, item),
+        None => plan.chains.push(Chain { owner: Owner::Cluster, items: vec![item] }),
+    }
+    plan
 }
 
 /// Checks a plan. One with a refusal passes, because it never runs.
@@ -107,3 +121,6 @@ pub fn passed(plan: Plan) -> Plan {
     }
     plan
 }
+
+#[cfg(test)]
+pub(super) mod tests;

@@ -435,3 +435,26 @@ fn unknown_state_blocks_every_phase() {
     lab.other("cp3", &format!("file 10 {FOLDER}/new/ca.crt"), &public(&third, SharedPath::CaCrt));
     assert!(lab.summary(Phase::Start, Pass::Spread)[0].contains("differs from the one on other control planes"));
 }
+
+/// Each node is before or after the pass, as an interrupted run leaves them.
+#[test]
+fn plans_of_random_clusters_pass_the_check() {
+    use rand::{Rng, seq::IndexedRandom};
+
+    use crate::plan::check::tests::{all_pass, world::shape};
+
+    let passes = [
+        (Phase::Start, Pass::Stage, Stage::Old, Stage::Staged),
+        (Phase::Start, Pass::Spread, Stage::Staged, Stage::Trusting),
+        (Phase::Continue, Pass::Reissue, Stage::Trusting, Stage::Reissued),
+        (Phase::Finish, Pass::Distrust, Stage::Reissued, Stage::Distrusting),
+        (Phase::Finish, Pass::Clean, Stage::Distrusting, Stage::Done),
+    ];
+    let several = all_pass(30, |random| {
+        let &(phase, pass, before, after) = passes.choose(random).unwrap();
+        let mut lab = Lab::of(shape(random), before);
+        lab.nodes.values_mut().filter(|_| random.random_bool(0.25)).for_each(|(stage, _)| *stage = after);
+        lab.plan(phase, pass, false, |_| {})
+    });
+    assert!(several > 0);
+}

@@ -43,7 +43,9 @@ impl Lab {
         let inventory = lab.inventory().display().to_string();
         let up = lab.kbootstrap(&["up", &inventory, "--yes"]);
         assert!(up.ok(), "{up}");
-        lab.save(&save);
+        // Saving only makes later tests faster. Without space for a second copy of the disks, they create their own cluster.
+        let saved = lab.lab("save", &[&save]);
+        assert!(saved.ok() || saved.stderr.contains("too little disk space"), "{saved}");
         lab.wait_for_empty_plan();
         lab
     }

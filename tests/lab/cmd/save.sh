@@ -23,6 +23,7 @@ case ${#ARGS[@]}:${ARGS[0]-} in
 esac
 check_save_name "${ARGS[0]}"
 begin_change
+need_save_space
 start=$EPOCHREALTIME
 mapfile -t on < <(running_nodes)
 for node in "${on[@]}"; do

@@ -15,13 +15,18 @@ save_list() {
   done
 }
 
-# All nodes must be off.
-save_disks() {
-  local folder node used free
-  folder=$(save_folder "$1")
+# The nodes that use the saved disks need room to grow, too.
+need_save_space() {
+  local used free
   used=$(du -cm "$STATE"/node/*/disk.img | awk 'END { print $1 }')
   free=$(df -Pm "$LAB_STATE_ROOT" | awk 'NR == 2 { print $4 }')
-  ((free > used + 1024)) || die "too little disk space to save $used MiB: $LAB_STATE_ROOT has $free MiB free"
+  ((free > 2 * used)) || die "too little disk space to save $used MiB: $LAB_STATE_ROOT has $free MiB free, and needs $((2 * used))"
+}
+
+# All nodes must be off.
+save_disks() {
+  local folder node
+  folder=$(save_folder "$1")
   rm -rf "$folder" "$folder.tmp"
   mkdir -p "$folder.tmp/variants"
   for node in $(node_names); do

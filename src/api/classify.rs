@@ -8,6 +8,7 @@ use crate::model::live::{Cluster, Live};
 use crate::model::name::NodeName;
 use crate::model::node::NodeSpec;
 use crate::model::observe::Observation;
+use crate::model::trouble::Trouble;
 
 /// A node of the inventory, and what is known about it.
 #[derive(Clone, Copy, Debug)]
@@ -41,6 +42,19 @@ pub enum Answer {
     Said(Box<Live>),
     /// No usable answer, with the reason.
     Failed(String),
+}
+
+impl Answer {
+    /// The answer in advance, if the machines show that there will be none. Without a quorum, API servers let requests wait for
+    /// half a minute.
+    pub fn hopeless(sights: &[Sight<'_>]) -> Option<Self> {
+        let seen = || sights.iter().filter_map(|sight| sight.seen.ok());
+        let reads = |there: &Kubernetes| there.etcd.as_ref().is_some_and(|etcd| etcd.kubeadm_config.is_some());
+        let works = seen().any(|there| there.readyz == Some(200) || reads(there));
+        let has_cause = seen().any(|there| there.etcd_state.trouble.is_some())
+            || sights.iter().any(|sight| sight.control_plane && sight.seen.is_err());
+        (has_cause && !works).then(|| Self::Failed("etcd has no quorum, and no API server is ready".to_owned()))
+    }
 }
 
 /// Decides whether a cluster exists.
@@ -96,7 +110,17 @@ pub fn classify(sights: &[Sight<'_>], answer: Answer) -> Cluster {
 /// Decides the case where exactly one control plane has cluster state, and all others answered that they have none.
 fn alone(node: &NodeName, kubernetes: &Kubernetes, sights: &[Sight<'_>], answer: &Answer) -> Cluster {
     let unknown = |reason: String| Cluster::Unknown { reason };
-    let half = |reason: &str| Cluster::HalfFormed { node: node.clone(), reason: String::from(reason) };
+    // A member that isn't sealed starts again without its data, and then only workers show that there was a cluster.
+    let may_have_restarted = !kubernetes.etcd_state.sealed
+        && !kubernetes.restoring
+        && (kubernetes.etcd_service || kubernetes.etcd_data && kubernetes.has_manifest("etcd.yaml"));
+    let half = |reason: &str| match sights.iter().find(|sight| sight.seen.is_err() && may_have_restarted) {
+        Some(silent) => unknown(format!(
+            "etcd on {node} has no cluster, but {} doesn't answer whether it has joined one",
+            silent.node
+        )),
+        None => Cluster::HalfFormed { node: node.clone(), reason: String::from(reason) },
+    };
     let joined = sights.iter().find(|sight| sight.node != node && sight.seen.is_ok_and(Kubernetes::has_joined));
     if let Some(joined) = joined {
         return unknown(format!(
@@ -104,6 +128,16 @@ fn alone(node: &NodeName, kubernetes: &Kubernetes, sights: &[Sight<'_>], answer:
             joined.node,
             because(answer)
         ));
+    }
+    // kbootstrap creates the data of such a member before init.
+    let member = &kubernetes.etcd_state;
+    if let Some(trouble) = &member.trouble
+        && member.sealed
+        && !kubernetes.restoring
+        && (trouble.has_lost_data() || matches!(trouble, Trouble::Unmounted(_)))
+        && !kubernetes.etcd_blank
+    {
+        return unknown(format!("the etcd member on {node} {trouble}"));
     }
     if let Answer::Said(live) = answer {
         return match (live.nodes.keys().find(|other| *other != node), &live.identity) {
@@ -147,6 +181,7 @@ mod tests {
     use super::*;
     use crate::model::facts::{ClusterIdentity, Etcd};
     use crate::model::live::LiveNode;
+    use crate::model::trouble::MemberState;
 
     /// The state of a node in a test.
     #[derive(Clone, Copy)]
@@ -159,6 +194,8 @@ mod tests {
         Blank,
         /// etcd has data but doesn't answer.
         Stored,
+        /// etcd's data was created before init, and is gone.
+        Emptied,
         /// etcd runs as a service, has data, but doesn't answer.
         Served,
         /// etcd answers, and reports whether `kubeadm-config` exists.
@@ -178,6 +215,10 @@ mod tests {
             Is::Begun => state,
             Is::Blank => Kubernetes { etcd_data: true, etcd_blank: true, ..state },
             Is::Stored => Kubernetes { etcd_data: true, ..state },
+            Is::Emptied => {
+                let etcd_state = MemberState { sealed: true, trouble: Some(Trouble::Empty), ..MemberState::default() };
+                Kubernetes { etcd_state, ..state }
+            }
             Is::Served => Kubernetes { etcd_service: true, ..state },
             Is::Asked(kubeadm_config) => {
                 Kubernetes { etcd_data: true, etcd: Some(Etcd { kubeadm_config, ..Etcd::default() }), ..state }
@@ -205,6 +246,15 @@ mod tests {
             Cluster::Live(_) => "l".into(),
             Cluster::Unknown { reason } => reason,
         }
+    }
+
+    #[test]
+    fn cluster_that_has_lost_its_data_is_not_half_formed() {
+        let only = |cp1, worker, answer| verdict([cp1, Is::Bare, Is::Bare], worker, answer);
+        assert!(only(Is::Emptied, Is::Bare, Answer::NotAsked).contains("cp1 has lost its data"));
+        let restarted_empty = |worker| only(Is::Asked(Some(false)), worker, answered(false, &["cp1"], false));
+        assert!(restarted_empty(Is::Silent).contains("w1 doesn't answer whether it has joined"));
+        assert_eq!(restarted_empty(Is::Bare), "h");
     }
 
     fn answered(kubeadm_config: bool, nodes: &[&str], identity: bool) -> Answer {

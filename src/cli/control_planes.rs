@@ -94,7 +94,9 @@ impl Access {
         let mut observations: BTreeMap<NodeName, Observation> =
             gathered.into_iter().map(|(name, node)| (name, node.observation)).collect();
         // Only the witness knows the state of its etcd member.
-        if let Some(witness) = layout::present(spec, None, &observations).and_then(|name| spec.node(&name)) {
+        let listed = layout::present(spec, None, &observations).and_then(|name| spec.node(&name));
+        let marked = spec.workers().find(|node| node.etcd_witness == Some(true) && spec.is_member(node));
+        if let Some(witness) = listed.or(marked) {
             let ask = Ask::new(reads);
             let asked = gather::Target { name: witness.name.clone(), ssh: self.target(witness), ask, keep: false };
             let seen = gather::observe(Arc::clone(connector), vec![asked]).await;
@@ -124,11 +126,13 @@ impl ControlPlanes {
 
     /// The state of the cluster according to its API.
     pub async fn cluster(&self) -> Cluster {
-        let answer = match &self.admin_conf {
-            Ok(conf) => api::ask(Arc::clone(&self.link), conf.as_ref(), &[], None).await,
-            Err(why) => Answer::Failed(why.clone()),
+        let sights = Sight::all(&self.spec, &self.observations);
+        let answer = match (&self.admin_conf, Answer::hopeless(&sights)) {
+            (Ok(Some(_)), Some(answer)) => answer,
+            (Ok(conf), _) => api::ask(Arc::clone(&self.link), conf.as_ref(), &[], None).await,
+            (Err(why), _) => Answer::Failed(why.clone()),
         };
-        api::classify(&Sight::all(&self.spec, &self.observations), answer)
+        api::classify(&sights, answer)
     }
 
     /// The scheduled backups of each control plane that answered, and errors for answers that can't be parsed.
@@ -146,7 +150,7 @@ impl ControlPlanes {
 
     /// Whether the control plane's API server is ready.
     pub fn is_ready(&self, node: &NodeName) -> bool {
-        self.facts(node).is_some_and(|facts| facts.kubernetes.readyz == Some(200))
+        self.facts(node).is_some_and(|facts| facts.kubernetes.serves())
     }
 
     /// The facts of a node, if it answered.
@@ -164,5 +168,5 @@ fn answered(node: &Gathered) -> bool {
 
 /// Whether the control plane's API server is ready.
 fn serves(node: &Gathered) -> bool {
-    matches!(&node.observation, Observation::Seen(seen) if seen.facts.kubernetes.readyz == Some(200))
+    matches!(&node.observation, Observation::Seen(seen) if seen.facts.kubernetes.serves())
 }

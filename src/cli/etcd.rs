@@ -4,6 +4,7 @@ mod alarms;
 pub mod convert;
 mod defrag;
 mod members;
+mod recover;
 
 use clap::{Args, Subcommand};
 
@@ -28,6 +29,7 @@ enum Command {
     Members(members::Members),
     Alarms(alarms::Alarms),
     Defrag(defrag::Defrag),
+    Recover(recover::Recover),
     Convert(convert::Convert),
 }
 
@@ -37,6 +39,7 @@ impl Etcd {
             Command::Members(members) => members.run(output).await,
             Command::Alarms(alarms) => alarms.run(output).await,
             Command::Defrag(defrag) => defrag.run(output).await,
+            Command::Recover(recover) => recover.run(output).await,
             Command::Convert(convert) => convert.run(output).await,
         }
     }

@@ -20,8 +20,8 @@ use crate::{
 
 /// Restore the cluster from a backup
 ///
-/// Use this if etcd has lost its quorum or its data, or if every control plane was replaced. Everything written after the
-/// backup is lost.
+/// Use this if etcd has lost its data, or if every control plane was replaced. Everything written after the backup is lost: if
+/// one etcd member still has its data, `kbootstrap etcd recover` loses less.
 ///
 /// The backup must be signed by the CA that the inventory names (`ca-sha256`). On every control plane, etcd and the API server
 /// are stopped, and their data is moved to /var/lib/kbootstrap/aside. The first control plane of the inventory starts the

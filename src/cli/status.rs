@@ -20,15 +20,16 @@ use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
     model::{
+        believed,
         cluster::ClusterSpec,
         facts::Etcd,
         live::{Cluster, Live},
         name::NodeName,
         node::Role,
-        observe::Observation,
+        observe::{Observation, facts},
     },
     node::{certificates, etcd_takeover},
-    plan::{convert, expiry, layout},
+    plan::{convert, damage::Members, expiry, layout, repair::FULL},
     render::images,
     transport::Reuse,
     ui::{self, EtcdStatus, Live as Screen, NodeState, NodeStatus, Status as Shown, print},
@@ -201,18 +202,24 @@ fn shown(seen: &ControlPlanes, cluster: &Cluster) -> Shown {
     let control_planes: Vec<NodeName> = spec.control_planes().map(|node| node.name.clone()).collect();
     let foreign = live.nodes.keys().filter(|name| spec.node(name).is_none());
     let nodes = names.iter().chain(foreign).map(|name| node(seen, cluster, live, name)).collect();
+    let told = believed::etcd(spec, cluster.live(), facts(&seen.observations));
+    let members = Members::of(&settled, cluster, &seen.observations);
+    let found = members.findings().map(|(.., found)| (found.reason, found.hint));
+    let full = told.iter().any(|etcd| etcd.is_full()).then(|| (FULL.0.to_owned(), FULL.1.to_owned()));
+    let causes: Vec<String> = found.chain(full).map(|(cause, hint)| format!("{cause}. To repair: {hint}")).collect();
     let mut all = Vec::new();
     if state == "live" {
         let expected = Expected { nodes: &names, control_planes: &control_planes, members: settled.voters() };
         all = conditions(live, expected);
-        // A member with a leader knows the others. Without a quorum, it knows only an old state.
-        let members = || control_planes.iter().filter_map(|name| seen.facts(name)?.kubernetes.etcd.as_ref());
-        let word = members().find(|etcd| etcd.leader.is_some()).or_else(|| members().next());
+        let word = told.first().copied().ok_or("no member answers");
         // The membership alone doesn't tell that a member is down.
         let answers = |name: &NodeName| seen.facts(name).is_some_and(|facts| facts.kubernetes.etcd.is_some());
-        let silent = settled.members().filter(|node| !answers(&node.name));
+        let is_named = |name: &NodeName| members.findings().any(|(named, ..)| named == name);
+        let silent = settled.members().filter(|node| !answers(&node.name) && !is_named(&node.name));
         let silent = silent.map(|node| format!("the member on {} does not answer", node.name)).collect();
-        all.push(etcd_condition(word.ok_or("no member answers"), expected).and(silent));
+        all.push(etcd_condition(word, expected).and(silent).and(causes));
+    } else if !causes.is_empty() {
+        all.push(Condition { name: "etcd", holds: false, detail: causes.join("; ") });
     }
     Shown {
         cluster: spec.name.to_string(),

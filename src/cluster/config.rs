@@ -89,6 +89,9 @@ pub fn before_upgrade(spec: &ClusterSpec, live: &Live) -> Option<Op> {
     if let Some(tag) = wanted.pointer("/etcd/local/imageTag") {
         parts["etcd"] = json!({"local": {"imageTag": tag}});
     }
+    if let Some(flags) = wanted.pointer("/etcd/local/extraArgs") {
+        parts["etcd"]["local"]["extraArgs"] = flags.clone();
+    }
     for component in ["apiServer", "controllerManager", "scheduler"] {
         for key in ["extraArgs", "extraVolumes"] {
             if let Some(value) = wanted[component].get(key) {

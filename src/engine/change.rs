@@ -21,7 +21,7 @@ use crate::{
         name::NodeName,
         node::NodeSpec,
         observe::Observation,
-        plan::{Notice, Owner, Plan},
+        plan::{Extent, Notice, Owner, Plan},
     },
     node::etcd_takeover,
     plan::{check, convert, layout},
@@ -39,6 +39,13 @@ pub struct Change<'a> {
     operator: &'a dyn Operator,
 }
 
+/// How a run has ended.
+pub(super) enum Ended {
+    With(ExitStatus),
+    /// It has done its part, and the rest can be planned now.
+    Continues,
+}
+
 /// One observation, and what the workflow makes of it.
 struct Planned {
     survey: Survey,
@@ -51,13 +58,14 @@ impl<'a> Change<'a> {
         Self { session, desired, holder, operator: &*session.operator }
     }
 
-    pub(super) async fn run(&self, workflow: &mut impl Workflow) -> Result<ExitStatus, Failure> {
+    /// `is_last`: no further run may follow, even if this one's plan isn't whole.
+    pub(super) async fn run(&self, workflow: &mut impl Workflow, is_last: bool) -> Result<Ended, Failure> {
         let mut now = self.settled(workflow).await?;
         if now.plan.settling {
             now = self.come_up(now, workflow).await?;
         }
         if self.session.mode == Mode::Show {
-            return self.show(&now.plan);
+            return self.show(&now.plan).map(Ended::With);
         }
         let taking = Taking::new(self.desired, &self.holder, self.session.wait, now.rules.quorum, self.operator);
         match locks::holder_seen(&now.survey) {
@@ -69,7 +77,7 @@ impl<'a> Change<'a> {
             None => {
                 self.can_begin(&now)?;
                 if !now.plan.has_changes() {
-                    return self.nothing_to_do(&now, workflow).await;
+                    return self.nothing_to_do(&now, workflow).await.map(Ended::With);
                 }
             }
         }
@@ -84,17 +92,23 @@ impl<'a> Change<'a> {
             }
             self.can_begin(&now)?;
             if !now.plan.has_changes() {
-                return self.nothing_to_do(&now, workflow).await;
+                return self.nothing_to_do(&now, workflow).await.map(Ended::With);
             }
         }
         self.operator.preview(&now.plan);
         self.operator.confirm(&now.survey, &now.plan, self.session.approval, now.rules.named.as_ref())?;
         workflow.before(self, &now.survey, &now.plan).await?;
-        self.apply(now, locks, workflow).await
+        self.apply(now, locks, workflow, is_last).await
     }
 
     /// Runs a confirmed plan, and checks the result. The locks are held until the end.
-    async fn apply(&self, now: Planned, locks: Locks, workflow: &mut impl Workflow) -> Result<ExitStatus, Failure> {
+    async fn apply(
+        &self,
+        now: Planned,
+        locks: Locks,
+        workflow: &mut impl Workflow,
+        is_last: bool,
+    ) -> Result<Ended, Failure> {
         let Planned { survey, plan, rules } = now;
         let locks = Arc::new(locks);
         let (report, connections) =
@@ -121,10 +135,16 @@ impl<'a> Change<'a> {
             {
                 self.write_down_ca(&last.survey);
             }
-            return Ok(failed_status(&report));
+            return Ok(Ended::With(failed_status(&report)));
+        }
+        if plan.extent == Extent::Repair && !is_last {
+            return Ok(Ended::Continues);
         }
         let last = self.look(workflow, connections, Keep::ControlPlanes).await?;
         let left = unsatisfied(&last.plan);
+        if !left.is_empty() && plan.extent == Extent::Postpones && !is_last {
+            return Ok(Ended::Continues);
+        }
         if !left.is_empty() {
             self.operator.preview(&last.plan);
             let hint = format!("`{}` shows the differences", self.session.plan_command);
@@ -133,7 +153,7 @@ impl<'a> Change<'a> {
         workflow.after(self)?;
         self.write_down_ca(&last.survey);
         drop(locks);
-        Ok(if plan.unknown().is_empty() { ExitStatus::Done } else { ExitStatus::Partial })
+        Ok(Ended::With(if plan.unknown().is_empty() { done(&last.plan) } else { ExitStatus::Partial }))
     }
 
     /// Observes once, and lets the workflow plan.
@@ -162,7 +182,8 @@ impl<'a> Change<'a> {
             let seen = |node: &NodeSpec| matches!(now.survey.observations.get(&node.name), Some(Observation::Seen(_)));
             // Another run may be why the cluster doesn't answer.
             let at_work = locks::holder_seen(&now.survey).is_some() || is_at_work(&now.survey);
-            if at_work || Instant::now() >= end || !self.desired.spec.control_planes().all(seen) {
+            let is_broken = now.plan.extent == Extent::Repair && !now.plan.settling;
+            if at_work || is_broken || Instant::now() >= end || !self.desired.spec.control_planes().all(seen) {
                 break;
             }
             if !said {
@@ -214,6 +235,7 @@ impl<'a> Change<'a> {
         }
         if let Cluster::Unknown { reason } = &survey.cluster
             && rules.needs == Needs::Cluster
+            && plan.extent != Extent::Repair
             // Refusals for other reasons are reported below.
             && plan.refusals().all(|(_, _, refusal)| refusal.reason.contains(reason.as_str()))
         {
@@ -222,8 +244,8 @@ impl<'a> Change<'a> {
             return Err(Error::new("start")
                 .cause(format!("the cluster's state is unknown: {reason}"))
                 .hint(
-                    "start the control planes, then run the same command again; if one is gone for good and there never was a \
-                     cluster, put a bare machine in its place",
+                    "start the control planes, then run the same command again. If most etcd members are gone for good, run \
+                     `kbootstrap etcd recover`; if there never was a cluster, put bare machines in their place",
                 )
                 .into());
         }
@@ -241,7 +263,7 @@ impl<'a> Change<'a> {
         workflow.after(self)?;
         self.write_down_ca(&now.survey);
         self.operator.unchanged(&now.plan);
-        Ok(if now.plan.unknown().is_empty() { ExitStatus::Done } else { ExitStatus::Partial })
+        Ok(if now.plan.unknown().is_empty() { done(&now.plan) } else { ExitStatus::Partial })
     }
 
     fn write_down_ca(&self, survey: &Survey) {
@@ -254,6 +276,11 @@ impl<'a> Change<'a> {
     fn notices(&self, plan: &Plan) {
         plan.notices.iter().for_each(|notice| self.operator.note(notice));
     }
+}
+
+/// The status of a run that leaves this plan, which has no changes.
+fn done(plan: &Plan) -> ExitStatus {
+    if plan.extent == Extent::Postpones { ExitStatus::Partial } else { ExitStatus::Done }
 }
 
 /// Whether a batch of an interrupted run is still running on any node.

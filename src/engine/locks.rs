@@ -17,6 +17,7 @@ use crate::{
         cluster::ClusterSpec,
         live::Cluster,
         name::NodeName,
+        node::NodeSpec,
         observe::{Observation, facts},
         plan::{Owner, Plan},
     },
@@ -67,7 +68,7 @@ impl<'a> Taking<'a> {
     /// Another run holds a lock, or too few voters can be locked.
     pub async fn take(&self, survey: &mut Survey, plan: &Plan, locks: &mut Locks) -> Result<bool, Error> {
         let before = locks.count();
-        let voters = voters(&self.desired.spec, &survey.cluster, &survey.observations);
+        let voters = voters(&survey.spec, &survey.cluster, &survey.observations);
         let needed = match self.quorum {
             Quorum::Majority => voters.len() / 2 + 1,
             Quorum::Reachable => 0,
@@ -186,13 +187,14 @@ fn changed(plan: &Plan) -> impl Iterator<Item = &NodeName> {
 }
 
 /// The voting members of a running cluster's etcd, whether or not they are in the inventory. Before there is a cluster, the
-/// control planes of the inventory.
+/// control planes of the inventory, and its members if the cluster doesn't answer.
 fn voters(spec: &ClusterSpec, cluster: &Cluster, observations: &BTreeMap<NodeName, Observation>) -> Vec<NodeName> {
     let told = cluster.live().map(|live| believed::etcd(spec, Some(live), facts(observations)));
     let members = told.iter().flatten().take(1).flat_map(|etcd| &etcd.members).filter(|member| !member.learner);
     let mut voters: Vec<NodeName> = members.filter_map(|member| NodeName::new(member.name.clone()).ok()).collect();
     if voters.is_empty() {
-        voters = spec.control_planes().map(|node| node.name.clone()).collect();
+        let counts = |node: &&NodeSpec| node.is_control_plane() || matches!(cluster, Cluster::Unknown { .. });
+        voters = spec.members().filter(counts).map(|node| node.name.clone()).collect();
     }
     voters.sort();
     voters

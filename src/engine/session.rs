@@ -5,8 +5,11 @@ use std::{path::Path, rc::Rc, time::Duration};
 use rustix::system::uname;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339, macros::format_description};
 
-use super::{Change, Desired, Failure, Operator, Workflow};
+use super::{Change, Desired, Failure, Operator, Workflow, change::Ended};
 use crate::{error::ExitStatus, exec::Holder};
+
+/// A repair of etcd, the joins of its missing members, and the restarts that had to wait for them.
+const MOST_RUNS: usize = 3;
 
 /// What all runs of a command share.
 #[derive(Clone)]
@@ -42,12 +45,20 @@ pub enum Approval {
 
 impl Session<'_> {
     /// Makes one run, with its own locks and its own journal: observe, plan, lock, observe again, confirm, run, and observe
-    /// once more.
+    /// once more. If its plan [isn't whole](crate::model::plan::Extent), another one follows.
     ///
     /// # Errors
     /// What prevents the change, or what failed.
     pub async fn run(&self, desired: &Desired, workflow: &mut impl Workflow) -> Result<ExitStatus, Failure> {
-        Change::new(self, desired, self.holder()).run(workflow).await
+        let mut runs = 0;
+        loop {
+            runs += 1;
+            if let Ended::With(status) =
+                Change::new(self, desired, self.holder()).run(workflow, runs == MOST_RUNS).await?
+            {
+                return Ok(status);
+            }
+        }
     }
 
     /// Whether a run that builds on this result may follow. It can't after a plan that was only shown.

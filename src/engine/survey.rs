@@ -66,7 +66,7 @@ impl Desired {
                 connections.insert(name.clone(), connection);
             }
             if let (Some(secret), Observation::Seen(seen)) = (secrets.admin_conf, &observation) {
-                found.push((seen.facts.kubernetes.readyz == Some(200), name.clone(), secret));
+                found.push((seen.facts.kubernetes.serves(), name.clone(), secret));
             }
             observations.insert(name, observation);
         }
@@ -78,7 +78,10 @@ impl Desired {
             Ok(Some((node, conf))) => {
                 api.adopt(&node, connections.get(&node).cloned()).await;
                 let (objects, sets) = (cluster::wanted_objects(&self.spec), self.spec.sets.as_deref());
-                let answer = api::ask(Arc::clone(&api), Some(&conf), &objects, sets).await;
+                let answer = match Answer::hopeless(&Sight::all(&self.spec, &observations)) {
+                    Some(answer) => answer,
+                    None => api::ask(Arc::clone(&api), Some(&conf), &objects, sets).await,
+                };
                 (Some(conf), answer)
             }
             Ok(None) => (None, Answer::NotAsked),

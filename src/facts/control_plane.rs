@@ -18,9 +18,9 @@ pub const NAME: &str = "control-plane";
 /// A shell condition: whether there is anything to ask. Workers that aren't the witness never start a process for this.
 pub fn condition() -> String {
     let credentials = EtcdLayout::credentials();
-    format!(
-        "{{ {{ {credentials}; }} || [ -e /etc/kubernetes/manifests/kube-apiserver.yaml ]; }} && command -v curl >/dev/null"
-    )
+    let data = EtcdLayout::Stacked.data_folder();
+    let files = format!("[ -e /etc/kubernetes/manifests/kube-apiserver.yaml ] || [ -e {data}/member ]");
+    format!("{{ {{ {credentials}; }} || {files}; }} && command -v curl >/dev/null")
 }
 
 /// The etcd key of ConfigMap `kube-system/kubeadm-config`.

@@ -43,6 +43,7 @@ pub fn parse(texts: &Texts, listing: &Listing) -> Result<Kubernetes, FactError> 
         restoring: listing.has(&format!("{RESTORE}/etcd.db")),
         etcd_blank: false,
         etcd: None,
+        etcd_state: Default::default(),
         readyz: None,
         encryption: None,
     })

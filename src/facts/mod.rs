@@ -14,6 +14,7 @@ pub mod control_plane;
 pub mod disks;
 pub mod encryption;
 pub mod error;
+pub mod etcd_member;
 pub mod files;
 pub mod firewall;
 pub mod hardware;

@@ -12,7 +12,7 @@ use crate::{
         clock::{self, Reading},
         commands, control_plane, disks, encryption,
         error::FactError,
-        files, firewall, hardware, identity, kubernetes, links,
+        etcd_member, files, firewall, hardware, identity, kubernetes, links,
         listing::{self, Listing},
         modules, os, packages, ports, runs,
         section::Sections,
@@ -55,6 +55,7 @@ pub fn parse(stdout: &[u8], nonce: &str, ask: &Ask) -> Result<Answer, FactError>
         kubernetes: Kubernetes {
             etcd,
             etcd_blank,
+            etcd_state: etcd_member::parse(sections.get(etcd_member::NAME)),
             readyz,
             encryption: encryption::parse(sections.get(encryption::NAME))?,
             ..kubernetes::parse(&texts, &listing)?

@@ -6,8 +6,8 @@
 use super::ask::Ask;
 use crate::{
     facts::{
-        clock, commands, control_plane, disks, encryption, files, firewall, hardware, identity, kubernetes, links,
-        listing, modules, os, packages, ports, runs,
+        clock, commands, control_plane, disks, encryption, etcd_member, files, firewall, hardware, identity,
+        kubernetes, links, listing, modules, os, packages, ports, runs,
         section::{self, END},
         sysctls, texts, units,
     },
@@ -57,6 +57,7 @@ fn reads(ask: &Ask) -> String {
         os::command(),
         listing::command(),
         encryption::command(),
+        etcd_member::command(),
         runs::command(),
         disks::command(),
         links::command(),

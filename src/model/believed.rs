@@ -20,7 +20,8 @@ pub fn is_control_plane(spec: &ClusterSpec, live: Option<&Live>, name: &NodeName
     }
 }
 
-/// What control planes report about etcd. Members that know a leader come first: without a quorum, a member has outdated data.
+/// What control planes report about etcd. Only the best answers count: a member without a leader has outdated data, and an empty
+/// one may have started a cluster of its own.
 pub fn etcd<'a>(
     spec: &ClusterSpec,
     live: Option<&Live>,
@@ -28,7 +29,9 @@ pub fn etcd<'a>(
 ) -> Vec<&'a Etcd> {
     let believed = facts.into_iter().filter(|(name, _)| is_control_plane(spec, live, name));
     let mut answers: Vec<&Etcd> = believed.filter_map(|(_, facts)| facts.kubernetes.etcd.as_ref()).collect();
-    answers.sort_by_key(|etcd| etcd.leader.is_none());
+    let doubt = |etcd: &Etcd| (etcd.leader.is_none(), etcd.is_empty());
+    let least = answers.iter().map(|etcd| doubt(etcd)).min();
+    answers.retain(|etcd| Some(doubt(etcd)) == least);
     answers
 }
 

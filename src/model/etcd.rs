@@ -32,6 +32,11 @@ impl EtcdLayout {
     pub const KEPT_MANIFEST: &'static str = "/etc/kubernetes/etcd.yaml.kbootstrap";
     /// The service's unit.
     pub const UNIT: &'static str = "kbootstrap-etcd.service";
+    /// The unit's path.
+    pub const UNIT_PATH: &'static str = "/etc/systemd/system/kbootstrap-etcd.service";
+    /// The parameters of the service's first start. etcd reads them only while it has no data, and each member has its own.
+    /// They are in a separate file, so that the unit is always rendered the same.
+    pub const START_PATH: &'static str = "/var/lib/kbootstrap/etcd-start.env";
 
     /// The layout of a running cluster, from its `ClusterConfiguration`.
     pub fn configured(cluster: &Value) -> Self {

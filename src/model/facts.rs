@@ -8,6 +8,7 @@ use serde::Serialize;
 use super::{
     hex::Hex,
     name::{ClusterName, NodeName},
+    trouble::MemberState,
 };
 
 /// All facts about one node.
@@ -175,6 +176,8 @@ pub struct Kubernetes {
     pub restoring: bool,
     /// What the local etcd reports; `None` if it isn't running or doesn't answer.
     pub etcd: Option<Etcd>,
+    #[serde(skip)]
+    pub etcd_state: MemberState,
     /// HTTP status of `https://127.0.0.1:6443/readyz`; `None` if there is no answer.
     pub readyz: Option<u16>,
     /// Encryption of Secrets at rest; `None` if the machine has no trace of it.
@@ -213,6 +216,11 @@ impl Kubernetes {
     /// Whether the machine has joined a cluster: its kubelet is configured.
     pub fn has_joined(&self) -> bool {
         self.configs.iter().any(|name| name == "kubelet.conf")
+    }
+
+    /// Whether its API server is ready, and not just serving an etcd that started again without its data.
+    pub fn serves(&self) -> bool {
+        self.readyz == Some(200) && self.etcd.as_ref().is_none_or(|etcd| !etcd.is_empty())
     }
 
     /// Whether the machine has the key of the cluster's CA, which only control planes get.
@@ -284,6 +292,16 @@ impl Etcd {
     /// Whether this node's member is the leader.
     pub fn leads(&self) -> bool {
         self.leader.as_ref() == Some(&self.member)
+    }
+
+    /// Whether it has a quorum, but no cluster's data.
+    pub fn is_empty(&self) -> bool {
+        self.kubeadm_config == Some(false)
+    }
+
+    /// Whether it refuses writes, because its data has reached the quota.
+    pub fn is_full(&self) -> bool {
+        self.alarms.iter().any(|alarm| alarm == "NOSPACE")
     }
 
     /// A node's member: by name, otherwise by address, because a member has no name before its first start. The name has

@@ -46,4 +46,5 @@ pub mod ssh;
 pub mod step;
 pub mod subset;
 pub mod timeout;
+pub mod trouble;
 pub mod version;

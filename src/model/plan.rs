@@ -24,6 +24,18 @@ pub struct Plan {
     pub max_failed: usize,
     /// Whether refusals may disappear within a minute, because an interrupted run has just restarted something.
     pub settling: bool,
+    pub extent: Extent,
+}
+
+/// How much of the wanted state a plan reaches. After one that isn't whole, the command plans again.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Extent {
+    #[default]
+    Whole,
+    /// Restarts of etcd members are left out until the others are a healthy majority.
+    Postpones,
+    /// It's only about etcd's members, and needs no API.
+    Repair,
 }
 
 /// Who owns a chain.

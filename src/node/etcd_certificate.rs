@@ -1,19 +1,15 @@
 //! Certificates of an etcd member that runs as a service: its own, and its copy of the CA certificate.
 
-use super::{
-    etcd_member::{restart_text, variables},
-    etcd_membership,
-};
+use super::etcd_member::{RESTART_S, restart_text, variables};
 use crate::{
     model::{
         etcd::EtcdLayout,
         op::{Excuse, Late, Op},
     },
+    render::etcd::unit,
     shell,
     step::{Context, op},
 };
-
-const RESTART_S: u32 = 180;
 
 /// Shell code that installs certificate and key, for below [`variables`].
 fn own() -> String {
@@ -25,12 +21,12 @@ pub(super) fn bring() -> String {
     [shell::file(include_str!("etcd_certificate/ca.sh"), &[]), own()].join("\n")
 }
 
-/// Gives the member a new certificate and restarts it. `lives` means that the other members are running: then this
-/// member hands over its leadership first, and all must be healthy afterwards. If all certificates have expired, no
+/// Gives the member a new certificate and restarts it. `lives` means that the other members are running: then the
+/// guard applies, and it must be healthy afterwards. If all certificates have expired, no
 /// member is healthy until most have a new one.
 pub fn renew(context: &Context<'_>, lives: bool) -> Op {
     let restart = match lives {
-        true => restart_text(context),
+        true => restart_text(context, &unit(context.spec, context.node)),
         false => format!("systemctl restart --no-block {}", EtcdLayout::UNIT),
     };
     let what = "renew the certificate of its etcd member and restart it";
@@ -46,9 +42,8 @@ pub fn reissue() -> Op {
     op::node_with("etcd.reissue", what, variables() + &own(), op::QUICK_S, vec![Late::NextEtcdMember])
 }
 
-/// The member reads the CAs that it trusts only at startup. A running member is stopped only while all are healthy.
+/// The member reads the CAs that it trusts only at startup.
 pub fn reread(context: &Context<'_>) -> Op {
-    let settle = format!("if systemctl -q is-active {}; then kb_settle || exit 1; fi", EtcdLayout::UNIT);
-    let script = [etcd_membership::functions(context), settle, restart_text(context)].join("\n");
+    let script = restart_text(context, &unit(context.spec, context.node));
     op::node("etcd.restart", "restart its etcd member while the others are healthy", script, RESTART_S).stops_member()
 }

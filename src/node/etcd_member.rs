@@ -1,8 +1,9 @@
 //! An etcd member that runs as a systemd service, on a control plane or on the witness: created together with the
 //! others, joined later, restarted with a new configuration, and removed when it's no longer wanted.
 
-use super::{etcd_certificate, etcd_membership, etcd_takeover};
+use super::{etcd_certificate, etcd_guard, etcd_membership, etcd_takeover, static_pods};
 use crate::{
+    facts::etcd_member::FATAL,
     model::{
         believed,
         etcd::EtcdLayout,
@@ -10,6 +11,7 @@ use crate::{
         observe::{ContentRead, Read},
         op::{Excuse, Late, Op},
         plan::{Change, Verdict},
+        trouble::Trouble,
     },
     render::{etcd, identity, images, static_pods::Component},
     shell,
@@ -21,6 +23,8 @@ pub const LEAVE: &str = "etcd.leave";
 /// Includes the time to pull an image.
 const INSTALL_S: u32 = 600;
 const START_S: u32 = 180;
+/// The guard, and for each of two units 90 s to stop and three minutes to start.
+pub(super) const RESTART_S: u32 = etcd_guard::GUARD_S + 600;
 /// A learner first has to receive all data.
 const JOIN_S: u32 = 600;
 
@@ -49,6 +53,19 @@ pub fn judge(context: &Context<'_>) -> Verdict {
             },
         );
     }
+    // A disk that is mounted later would hide the new member's data.
+    let there = &context.seen.facts.kubernetes;
+    if let Some(disk) = there.etcd_state.unmounted.get(&spec.etcd)
+        && spec.is_member(node)
+        && there.etcd.is_none()
+        && !matches!(context.cluster, Cluster::Unknown { .. })
+        && etcd_membership::member(context) != etcd_membership::Member::Votes
+    {
+        return op::refused(
+            format!("etcd's data belongs on the disk for {disk}, which isn't mounted"),
+            "mount it, or remove its line in /etc/fstab or the link to it",
+        );
+    }
     if spec.etcd != EtcdLayout::Service {
         return Verdict::Satisfied;
     }
@@ -62,7 +79,7 @@ pub fn judge(context: &Context<'_>) -> Verdict {
     }
     match context.cluster {
         Cluster::Live(_) => in_the_cluster(context),
-        _ if stands(context) => Verdict::Satisfied,
+        _ if stands(context) => sealed(context),
         Cluster::Unknown { reason } => Verdict::Unknown(reason.clone()),
         // A restore starts with a single member. The others join it.
         Cluster::Absent | Cluster::HalfFormed { .. } if is_restoring(context) && !context.leads() => joins(context),
@@ -74,39 +91,55 @@ fn is_restoring(context: &Context<'_>) -> bool {
     believed::restoring(context.spec, context.live(), context.facts).is_some()
 }
 
-/// Whether the unit has the wanted content and is running.
+/// Whether the unit has the wanted content, and is running or waiting for a quorum.
 pub(super) fn stands(context: &Context<'_>) -> bool {
     let unit = context.seen.units.get(EtcdLayout::UNIT);
     let runs = unit.is_some_and(|unit| {
         unit.enabled == "enabled" && !unit.needs_reload && matches!(unit.active.as_str(), "active" | "activating")
     });
-    runs && context.seen.has_text(etcd::UNIT_PATH, &etcd::unit(context.spec, context.node))
+    runs && context.seen.facts.kubernetes.etcd_state.trouble.is_none()
+        && context.seen.has_text(etcd::UNIT_PATH, &etcd::unit(context.spec, context.node))
+}
+
+/// Whether the unit differs from the wanted one.
+pub(super) fn is_outdated(context: &Context<'_>) -> bool {
+    context.has_etcd_unit() && context.spec.is_member(context.node) && !stands(context)
+}
+
+/// A running member needs no restart for this, because etcd reads the file only while it has no data.
+fn sealed(context: &Context<'_>) -> Verdict {
+    let there = &context.seen.facts.kubernetes;
+    if there.etcd_state.sealed || !there.etcd_service {
+        return Verdict::Satisfied;
+    }
+    let what = "keep etcd from starting a new cluster without its data";
+    let diff = vec![format!("~ {}: never start a new cluster", etcd::START_PATH)];
+    op::change(diff, vec![op::node("etcd.seal", what, unit(context) + "kb_seal", op::QUICK_S)])
 }
 
 fn in_the_cluster(context: &Context<'_>) -> Verdict {
-    let (name, data) = (&context.node.name, context.seen.facts.kubernetes.etcd_service);
+    let (name, there) = (&context.node.name, &context.seen.facts.kubernetes);
+    let data = there.etcd_service;
+    let is_damaged = !data || !matches!(there.etcd_state.trouble, None | Some(Trouble::Stopped | Trouble::Crashes(_)));
     match etcd_membership::member(context) {
-        etcd_membership::Member::Votes | etcd_membership::Member::Unknown if stands(context) && data => {
-            Verdict::Satisfied
-        }
-        etcd_membership::Member::Votes if data => {
+        etcd_membership::Member::Votes | etcd_membership::Member::Unknown if stands(context) && data => sealed(context),
+        // `plan::damage` names the repair. It mustn't be refused because of another damaged member.
+        etcd_membership::Member::Votes if is_damaged => Verdict::Satisfied,
+        etcd_membership::Member::Votes if etcd_guard::must_wait(context).is_some() => sealed(context),
+        etcd_membership::Member::Votes => {
             let wanted = etcd::unit(context.spec, context.node);
             let found = context.seen.text(etcd::UNIT_PATH);
             let mut diff = found.map(|found| diff::lines(&found, &wanted)).unwrap_or_default();
             diff.push(format!("~ {}: restart", EtcdLayout::UNIT));
             Verdict::Change(Change {
                 diff,
-                ops: vec![install(context), restart(context)],
+                ops: [install(context), restart(context, &wanted)]
+                    .into_iter()
+                    .chain(super::etcd::make_room(context))
+                    .collect(),
                 disrupts: Some(format!("the etcd member on {name} restarts")),
             })
         }
-        etcd_membership::Member::Votes => op::refused(
-            format!("{name} is a voting etcd member, but its etcd data is gone"),
-            format!(
-                "remove the member and let it join again, with `kbootstrap node replace` or `node remove --dead` for \
-                 {name}"
-            ),
-        ),
         etcd_membership::Member::Unknown => nobody_tells(),
         etcd_membership::Member::None | etcd_membership::Member::Learns => joins(context),
     }
@@ -178,11 +211,20 @@ pub(super) fn install(context: &Context<'_>) -> Op {
 }
 
 /// The [`variables`], and shell functions that write the unit file (`kb_put_unit`) and the parameters of the first start
-/// (`kb_put_start`).
+/// (`kb_put_start`, `kb_seal`).
 pub(super) fn unit(context: &Context<'_>) -> String {
+    functions(context, &etcd::unit(context.spec, context.node))
+}
+
+fn functions(context: &Context<'_>, unit: &str) -> String {
     let functions = shell::file(
         include_str!("etcd_member/unit.sh"),
-        &[("kb_unit", &etcd::unit(context.spec, context.node)), ("kb_identity_file", &identity::PATH)],
+        &[
+            ("kb_unit", &unit),
+            ("kb_identity_file", &identity::PATH),
+            ("kb_own_entry", &etcd::initial_cluster(std::iter::once(context.node))),
+            ("kb_fatal", &FATAL),
+        ],
     );
     variables() + &functions + "\n"
 }
@@ -199,20 +241,24 @@ fn form(context: &Context<'_>, alone: bool) -> Op {
 
 /// Joins as a learner and becomes a voter once it has the data. Data of an earlier member on this machine is moved
 /// aside.
-fn join_op(context: &Context<'_>) -> Op {
+pub(super) fn join_op(context: &Context<'_>) -> Op {
     let join = shell::file(include_str!("etcd_member/join.sh"), &[]);
     let script = etcd_membership::functions(context) + &unit(context) + &join;
     op::node("etcd.join", "join etcd as a voting member", script, JOIN_S).stops_member()
 }
 
-fn restart(context: &Context<'_>) -> Op {
-    op::node("etcd.restart", "restart etcd with its new configuration", restart_text(context), START_S).stops_member()
+/// Restarts the member with this unit.
+pub(super) fn restart(context: &Context<'_>, unit: &str) -> Op {
+    op::node("etcd.restart", "restart etcd with its new configuration", restart_text(context, unit), RESTART_S)
+        .stops_member()
 }
 
-/// Shell code that moves the leadership to another member, restarts this one, and waits until all are healthy.
-pub fn restart_text(context: &Context<'_>) -> String {
-    let restart = shell::file(include_str!("etcd_member/restart.sh"), &[]);
-    etcd_membership::step_down(context) + &unit(context) + &restart
+/// Shell code that restarts the member if the guard allows it, and ends the script. If the member doesn't work with this unit,
+/// it gets the last good one again.
+pub(super) fn restart_text(context: &Context<'_>, unit: &str) -> String {
+    let good = format!("{}/{}", static_pods::LAST_GOOD, EtcdLayout::UNIT);
+    let restart = shell::file(include_str!("etcd_member/restart.sh"), &[("kb_good", &good)]);
+    etcd_guard::functions() + &functions(context, unit) + &restart
 }
 
 /// The shell function `kb_await_member`, which waits until this machine's member is healthy.
@@ -225,101 +271,4 @@ pub(super) fn healthy() -> String {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::{
-        model::{facts::EtcdMember, observe::UnitSeen},
-        step::testing::{World, change, kinds, reason},
-    };
-
-    /// Two control planes and a worker with the witness.
-    fn service(mut world: World) -> World {
-        world.spec.nodes.retain(|node| node.name.as_str() != "cp3");
-        world.spec.etcd = EtcdLayout::Service;
-        world.spec.witness = Some("w1".parse().unwrap());
-        if let Cluster::Live(_) = &world.cluster {
-            let members = ["cp1", "cp2", "w1"].map(|name| EtcdMember {
-                id: name.into(),
-                name: name.into(),
-                peer_urls: vec![etcd::peer_url(world.spec.node(&name.parse().unwrap()).unwrap())],
-                learner: false,
-            });
-            world.etcd_mut().members = members.into();
-        }
-        world
-    }
-
-    /// Sets the state that the step leaves when it's done.
-    fn set_running(world: &mut World, node: &str) {
-        let text = etcd::unit(&world.spec, world.spec.node(&node.parse().unwrap()).unwrap());
-        world.file(etcd::UNIT_PATH, &text);
-        let unit = UnitSeen { active: "active".into(), enabled: "enabled".into(), ..UnitSeen::default() };
-        world.seen.units.insert(EtcdLayout::UNIT.into(), unit);
-        world.seen.facts.kubernetes.etcd_service = true;
-    }
-
-    #[test]
-    fn all_members_start_at_once() {
-        let world = service(World::bare());
-        for node in ["cp1", "cp2", "w1"] {
-            let form = change(world.judge(node, judge));
-            assert_eq!(
-                (kinds(&form), form.late()),
-                (vec!["etcd.install", "etcd.start"], vec![Late::EtcdMember]),
-                "{node}"
-            );
-            assert_eq!(form.diff, ["+ etcd member, one of 3: cp1, cp2, w1"]);
-        }
-        let mut stacked = World::bare();
-        assert!(matches!(stacked.judge("cp1", judge), Verdict::Satisfied));
-        stacked.spec.etcd = EtcdLayout::Service;
-        assert!(matches!(stacked.judge("w1", judge), Verdict::Satisfied), "three members are enough");
-    }
-
-    #[test]
-    fn only_changed_members_restart() {
-        let mut world = service(World::live("w1"));
-        set_running(&mut world, "w1");
-        assert!(matches!(world.judge("w1", judge), Verdict::Satisfied));
-        world.seen.units.get_mut(EtcdLayout::UNIT).unwrap().active = "failed".into();
-        let restart = change(world.judge("w1", judge));
-        assert_eq!(kinds(&restart), ["etcd.install", "etcd.restart"]);
-        assert!(restart.disrupts.is_some());
-        world.seen.facts.kubernetes.etcd_service = false;
-        assert_eq!(reason(world.judge("w1", judge)), "w1 is a voting etcd member, but its etcd data is gone");
-    }
-
-    #[test]
-    fn new_member_joins_a_running_cluster() {
-        let mut world = service(World::live("w1"));
-        world.etcd_mut().members.pop();
-        assert_eq!(kinds(&change(world.judge("w1", judge))), ["etcd.install", "etcd.join"]);
-        world.facts.clear();
-        assert!(matches!(world.judge("w1", judge), Verdict::Unknown(_)));
-    }
-
-    #[test]
-    fn unneeded_witness_leaves() {
-        let mut world = service(World::live("w1"));
-        set_running(&mut world, "w1");
-        world.spec.witness = None;
-        assert_eq!(kinds(&change(world.judge("w1", judge))), [LEAVE]);
-        world.facts.clear();
-        assert!(matches!(world.judge("w1", judge), Verdict::Unknown(_)), "it may be the witness");
-    }
-
-    #[test]
-    fn member_list_of_a_worker_is_ignored() {
-        let mut world = service(World::live("w1"));
-        let facts = world.facts.remove(&"cp1".parse().unwrap()).unwrap();
-        world.facts.insert("w1".parse().unwrap(), facts);
-        assert!(matches!(world.judge("w1", judge), Verdict::Unknown(_)));
-    }
-
-    #[test]
-    fn layout_of_a_running_cluster_cannot_change() {
-        let mut world = World::live("cp1");
-        world.spec.etcd_given = Some(EtcdLayout::Service);
-        assert_eq!(reason(world.judge("cp1", judge)), "the cluster's etcd is stacked, but the inventory says service");
-    }
-}
+mod tests;

@@ -1,5 +1,4 @@
-//! What a node needs from the cluster's etcd when it joins or leaves: the list of members, their health, and another
-//! leader.
+//! What a node needs from the cluster's etcd when it joins or leaves: the list of members, and their health.
 
 use crate::{
     model::{believed, etcd::EtcdLayout, op::Op},
@@ -36,13 +35,6 @@ pub fn member(context: &Context<'_>) -> Member {
 pub fn settle_op(context: &Context<'_>) -> Op {
     let script = functions(context) + "kb_healthcheck; kb_settle || exit 1";
     op::node("etcd.settle", "wait until every etcd member votes and is healthy", script, SETTLE_S)
-}
-
-/// Shell code that moves etcd's leadership to another voter, if this node has it and there is another voter. Also
-/// defines the [`functions`].
-pub fn step_down(context: &Context<'_>) -> String {
-    let script = shell::file(include_str!("etcd_membership/step_down.sh"), &[("kb_member", &EtcdLayout::local_url())]);
-    functions(context) + &script + "\n"
 }
 
 /// Shell functions that call etcd on the leading control plane over the network: `kb_members`, `kb_settle` and others.

@@ -1,7 +1,7 @@
 //! Converts an etcd member from kubeadm's static pod to a systemd service. It stays the same member, with the same
 //! name, addresses and data, so etcd's membership doesn't change.
 
-use super::{etcd_member, etcd_membership, pki, static_pods};
+use super::{etcd_guard, etcd_member, etcd_membership, pki, static_pods};
 use crate::{
     model::{
         believed,
@@ -104,12 +104,12 @@ pub fn takeover(context: &Context<'_>, lives: bool) -> Op {
             ("kb_manifest", &pod.manifest().unwrap_or_default()),
             ("kb_kept_manifest", &EtcdLayout::KEPT_MANIFEST),
             ("kb_programs", &etcd::programs(context.spec)),
-            ("kb_initial_cluster", &etcd::initial_cluster(context.spec.members())),
             ("kb_others_run", &lives),
         ],
     );
     let script = [
         etcd_membership::functions(context),
+        etcd_guard::functions(),
         etcd_member::unit(context),
         etcd_member::healthy(),
         shell::function("kb_move_ca_key", &pki::moves_etcd_key(pod.ca_key(), service)),

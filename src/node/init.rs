@@ -1,6 +1,6 @@
 //! `kubeadm init` on the first control plane only, and the phases that an interrupted init left out.
 
-use super::{etcd_client, kubeadm, kubelet_certificate, policies, restore};
+use super::{etcd_alone, etcd_client, kubeadm, kubelet_certificate, policies, restore};
 use crate::{
     facts::control_plane,
     model::{
@@ -10,7 +10,7 @@ use crate::{
         plan::{Change, Verdict},
     },
     render::{
-        etcd::credentials,
+        etcd::{credentials, seals},
         kubeadm::{NodeFacts, init},
     },
     shell,
@@ -65,6 +65,7 @@ fn init_op(context: &Context<'_>) -> Op {
     let restoring = context.seen.facts.kubernetes.restoring;
     let before = match (etcd, restoring) {
         (EtcdLayout::Stacked, true) => restore::before_init(context),
+        (EtcdLayout::Stacked, false) if seals(context.spec) => etcd_alone::found(context),
         (EtcdLayout::Stacked, false) => String::new(),
         (EtcdLayout::Service, true) => etcd_client::before_kubeadm(context),
         (EtcdLayout::Service, false) => {
@@ -72,10 +73,8 @@ fn init_op(context: &Context<'_>) -> Op {
             [etcd_client::before_kubeadm(context), asking(etcd), refuse].join("\n")
         }
     };
-    let (options, after) = match restoring {
-        true => (" --ignore-preflight-errors=DirAvailable--var-lib-etcd", restore::after_init(context)),
-        false => ("", String::new()),
-    };
+    let after = if restoring { restore::after_init(context) } else { String::new() };
+    let options = format!("--skip-phases=show-join-command --ignore-preflight-errors={}", kubeadm::ETCD_FOLDER_CHECK);
     let use_endpoint = match context.spec.kubernetes().has_kubelet_local_mode() {
         true => shell::file(include_str!("init/use_endpoint.sh"), &[("kb_endpoint", &context.spec.endpoint)]),
         false => String::new(),
@@ -90,7 +89,7 @@ fn init_op(context: &Context<'_>) -> Op {
         before,
         kubelet_certificate::bring(),
         policies::write(context.spec),
-        kubeadm::run(&format!("init --config \"$KB_IN/kubeadm.yaml\" --skip-phases=show-join-command{options}")),
+        kubeadm::run(&format!("init --config \"$KB_IN/kubeadm.yaml\" {options}")),
         use_endpoint,
         after,
     ]

@@ -19,6 +19,9 @@ pub fn file_with_token(path: &str, text: &str) -> String {
 /// [`run`].
 pub const PROLOGUE: &str = include_str!("kubeadm/prologue.sh");
 
+/// kubeadm's check that etcd's folder is empty, which fails for `lost+found`. [`refuse_over_state`] checks for data instead.
+pub const ETCD_FOLDER_CHECK: &str = "DirAvailable--var-lib-etcd";
+
 /// Runs kubeadm with its output in a private file, because `init` prints the token. Needs [`PROLOGUE`].
 pub fn run(arguments: &str) -> String {
     format!("kb_kubeadm {arguments}")
@@ -162,6 +165,32 @@ mod tests {
         ] {
             assert_eq!(root.join(path).exists(), stays, "{path}");
         }
+    }
+
+    #[test]
+    fn only_the_member_leaves_a_linked_disk() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path().canonicalize().unwrap();
+        for path in ["disk/member/wal", "disk/lost+found", "disk/photos", "var/lib"] {
+            std::fs::create_dir_all(root.join(path)).unwrap();
+        }
+        std::os::unix::fs::symlink(root.join("disk"), root.join("var/lib/etcd")).unwrap();
+        let (at, path) = (root.to_str().unwrap(), programs(&root, &[("systemctl", ":"), ("crictl", ":")]));
+        let crate::model::op::Work::Node { script, .. } = set_aside("x", "", Some(EtcdLayout::Stacked), false).work
+        else {
+            panic!()
+        };
+        let folders = ["/etc/", "/var/lib/", "/opt/", "/proc/mounts"];
+        let script = folders.iter().fold(script, |text, path| text.replace(path, &format!("{at}{path}")));
+        std::fs::create_dir(root.join("proc")).unwrap();
+        std::fs::write(root.join("proc/mounts"), format!("/dev/c {at}/disk/member/wal ext4 rw 0 0\n")).unwrap();
+        assert!(sh_with(&script, &[("PATH", &path)]).unwrap_err().contains("unmount it first"));
+        assert!(root.join("disk/member/wal").exists());
+        std::fs::write(root.join("proc/mounts"), format!("/dev/b {at}/disk ext4 rw 0 0\n")).unwrap();
+        std::fs::remove_dir_all(root.join("var/lib/kbootstrap/aside")).unwrap();
+        sh_with(&script, &[("PATH", &path)]).unwrap();
+        let left = ["member", "lost+found", "photos"].map(|name| root.join("var/lib/etcd").join(name).exists());
+        assert_eq!(left, [false, true, true]);
     }
 
     #[test]

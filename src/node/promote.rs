@@ -41,7 +41,10 @@ fn promote_op(context: &Context<'_>) -> Op {
         kubeadm::PROLOGUE.to_owned(),
         policies::write(context.spec),
         shell::function("kb_prepare_etcd", &prepare),
-        shell::file(include_str!("promote/promote.sh"), &[("kb_pairs", &PAIRS), ("kb_config", &config)]),
+        shell::file(
+            include_str!("promote/promote.sh"),
+            &[("kb_pairs", &PAIRS), ("kb_config", &config), ("kb_folder_check", &kubeadm::ETCD_FOLDER_CHECK)],
+        ),
     ];
     op::node("kubeadm.promote", "kubeadm join as control plane", script.join("\n"), JOIN_S)
         .needs_turn()

@@ -1,6 +1,6 @@
 //! New certificates for running components, signed by the existing CAs.
 
-use super::{etcd_client, init, join, kubelet, rotate, upgrade};
+use super::{etcd_client, etcd_guard, init, join, kubelet, rotate, upgrade};
 use crate::{
     model::{
         etcd::EtcdLayout,
@@ -29,7 +29,7 @@ pub fn end() -> Op {
 }
 
 /// Sets `$kb_token` where kubeadm reads a token but doesn't use it.
-fn no_token() -> String {
+pub(super) fn no_token() -> String {
     shell::assign(&[("kb_token", &"000000.0000000000000000")])
 }
 
@@ -75,9 +75,13 @@ pub fn servers(context: &Context<'_>) -> Op {
         &[("kb_layout", &context.spec.etcd), ("kb_client_certificate", &certificate), ("kb_client_key", &key)],
     );
     let what = "restart etcd and the API server with their new certificates";
-    op::node("servers.restart", what, healthy + &restart, RESTART_S)
-        .needs_turn()
-        .stops_member_if(context.spec.etcd == EtcdLayout::Stacked)
+    let op = op::node("servers.restart", what, healthy + &restart, RESTART_S).needs_turn();
+    match (context.spec.etcd, context.live()) {
+        (EtcdLayout::Stacked, Some(_)) => etcd_guard::guarded(op),
+        // If all certificates have expired, no member is healthy until most have restarted.
+        (EtcdLayout::Stacked, None) => op.stops_member(),
+        (EtcdLayout::Service, _) => op,
+    }
 }
 
 #[cfg(test)]

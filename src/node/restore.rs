@@ -5,7 +5,7 @@
 //! and etcd recommends this for lost members ("restore on one, reset the others, join again").
 
 use super::{
-    etcd_member,
+    etcd_alone, etcd_member,
     kubeadm::{SET_ASIDE_S, refuse_over_state, set_aside_script},
     shared,
 };
@@ -13,11 +13,10 @@ use crate::{
     model::{
         backup::{Part, Snapshot},
         cluster::ClusterSpec,
-        etcd::EtcdLayout,
         op::Op,
     },
     pki::SharedPath,
-    render::{self, etcd, images, static_pods::Component},
+    render,
     shell::{self, quote},
     step::{Context, op, write},
 };
@@ -83,24 +82,7 @@ pub fn lay(spec: &ClusterSpec, parts: &[Part]) -> Op {
 
 /// Shell code that creates a member's data from the snapshot, before init.
 pub fn before_init(context: &Context<'_>) -> String {
-    let peer = etcd::peer_url(context.node);
-    let owner = match context.spec.etcd {
-        EtcdLayout::Stacked => String::new(),
-        EtcdLayout::Service => format!("{0}:{0}", etcd::USER),
-    };
-    let create = shell::file(
-        include_str!("restore/before_init.sh"),
-        &[
-            ("kb_image", &images::of_component(context.spec, Component::Etcd)),
-            ("kb_restore", &FOLDER),
-            ("kb_name", &context.node.name),
-            ("kb_initial_cluster", &etcd::initial_cluster(std::iter::once(context.node))),
-            ("kb_peer", &peer),
-            ("kb_data", &context.spec.etcd.data_folder()),
-            ("kb_owner", &owner),
-        ],
-    );
-    render::snapshot::etcdutl(&context.spec.image_repository) + &create + "\n"
+    etcd_alone::of_image(context) + &etcd_alone::from_snapshot(context, FOLDER)
 }
 
 /// Shell code for after init: deletes the Node objects of the old control planes, restarts the pod network on the
@@ -136,7 +118,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        model::encryption,
+        model::{encryption, etcd::EtcdLayout},
         render::identity,
         step::testing::{self, sh_with},
     };

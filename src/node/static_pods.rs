@@ -4,7 +4,7 @@
 
 mod manifest;
 
-use super::{etcd_membership, policies};
+use super::{etcd_guard, etcd_repair, policies};
 use crate::{
     model::{
         etcd::EtcdLayout,
@@ -19,7 +19,7 @@ use crate::{
 use manifest::Manifest;
 
 /// The script waits up to 90 s for the old pod, five minutes for the new one, and five more if it restores the last manifest.
-const RESTART_S: u32 = 720;
+const RESTART_S: u32 = 720 + etcd_guard::GUARD_S;
 
 /// The folder of the last manifests that worked. Each exists until its successor works, too, so that an interrupted run loses
 /// nothing.
@@ -27,6 +27,10 @@ pub const LAST_GOOD: &str = "/var/lib/kbootstrap/manifests";
 
 fn last_good(component: Component) -> String {
     format!("{LAST_GOOD}/{}.yaml", component.name())
+}
+
+pub(super) fn has_last_good(context: &Context<'_>, component: Component) -> bool {
+    context.seen.has_file(&last_good(component))
 }
 
 pub fn reads() -> Vec<Read> {
@@ -38,60 +42,77 @@ pub fn reads() -> Vec<Read> {
 }
 
 pub fn judge(context: &Context<'_>) -> Verdict {
+    judge_only(context, &Component::ALL)
+}
+
+/// Judges only these components.
+pub fn judge_only(context: &Context<'_>, components: &[Component]) -> Verdict {
     // Until the node is in the cluster, kubeadm still writes the manifests.
     if !context.node.is_control_plane() || !context.has_joined() || context.live_node().is_none() {
         return Verdict::Satisfied;
     }
     let (mut diff, mut ops, mut restarts) = (Vec::new(), Vec::new(), Vec::new());
     let missing = policies::missing(context);
-    if !missing.is_empty() {
+    if !missing.is_empty() && components.contains(&Component::ApiServer) {
         diff.extend(missing.iter().map(|path| format!("+ {path}")));
         let write = policies::write(context.spec);
         ops.push(op::node("policies.write", "write the API server's policies", write, op::QUICK_S));
     }
-    for component in Component::ALL {
-        if component == Component::Etcd && context.spec.etcd != EtcdLayout::Stacked {
+    for &component in components {
+        let is_etcd = component == Component::Etcd;
+        if is_etcd && (context.spec.etcd != EtcdLayout::Stacked || etcd_guard::must_wait(context).is_some()) {
             continue;
         }
-        // The join handles a missing manifest.
-        let Some(text) = context.seen.text(&component.manifest()) else { continue };
-        let mut manifest = match Manifest::read(&text) {
-            Ok(manifest) => manifest,
+        let change = match is_etcd && context.seen.facts.kubernetes.etcd_state.trouble.is_some() {
+            true => Ok(etcd_repair::of_pod(context)),
+            false => mend(context, component),
+        };
+        match change {
+            Ok(None) => {}
+            Ok(Some(change)) => {
+                diff.extend(change.diff);
+                ops.extend(change.ops);
+                ops.extend(super::etcd::make_room(context).filter(|_| is_etcd));
+                restarts.push(component.name());
+            }
             Err(why) => {
                 return op::refused(
                     format!("{} isn't a valid manifest: {why}", component.manifest()),
                     "let kubeadm write it again: see `kubeadm init phase control-plane --help`",
                 );
             }
-        };
-        let mut changes = manifest.mend(context, component);
-        if changes.is_empty() {
-            // In any other text, kubeadm wrote it.
-            if !context.seen.has_file(&last_good(component)) || text != manifest.text() {
-                continue;
-            }
-            changes.push(format!("~ {}: an interrupted run changed its manifest", component.name()));
         }
-        diff.extend(changes);
-        restarts.push(component.name());
-        ops.push(replace(context, component, &manifest.text()));
     }
     if ops.is_empty() {
         return Verdict::Satisfied;
-    }
-    if restarts.contains(&Component::Etcd.name()) {
-        ops.push(etcd_membership::settle_op(context));
     }
     let disrupts = (!restarts.is_empty()).then(|| format!("{} restarts on a control plane", restarts.join(", ")));
     Verdict::Change(Change { diff, ops, disrupts })
 }
 
+/// What gives a component its wanted manifest; `None` if it has that. The join handles a missing one.
+///
+/// # Errors
+/// Why the file isn't a manifest.
+pub(super) fn mend(context: &Context<'_>, component: Component) -> Result<Option<Change>, String> {
+    let Some(text) = context.seen.text(&component.manifest()) else { return Ok(None) };
+    let mut manifest = Manifest::read(&text)?;
+    let mut diff = manifest.mend(context, component);
+    if diff.is_empty() {
+        // In any other text, kubeadm wrote it.
+        if !has_last_good(context, component) || text != manifest.text() {
+            return Ok(None);
+        }
+        diff.push(format!("~ {}: an interrupted run changed its manifest", component.name()));
+    }
+    Ok(Some(Change { diff, ops: vec![replace(component, &manifest.text())], ..Change::default() }))
+}
+
 /// Writes the manifest and waits until kubelet runs it and the component is healthy.
-fn replace(context: &Context<'_>, component: Component, text: &str) -> Op {
+fn replace(component: Component, text: &str) -> Op {
     let name = component.name();
     let before = match component {
-        // Requests that are in progress right now must not have to wait for an election.
-        Component::Etcd => etcd_membership::step_down(context),
+        Component::Etcd => etcd_guard::guard(),
         _ => ":".to_owned(),
     };
     let replace = shell::file(
@@ -113,9 +134,7 @@ fn replace(context: &Context<'_>, component: Component, text: &str) -> Op {
 /// Shell condition that is true if a component of this control plane reports itself healthy.
 pub fn well(component: Component) -> String {
     match component {
-        Component::Etcd => {
-            r#"curl -s --max-time 3 --noproxy '*' http://localhost:2381/health | grep -q '"health":"true"'"#.to_owned()
-        }
+        Component::Etcd => etcd_guard::HAS_QUORUM.to_owned(),
         Component::ApiServer => ask(6443, "readyz"),
         Component::ControllerManager => ask(10257, "healthz"),
         Component::Scheduler => ask(10259, "healthz"),
@@ -177,10 +196,17 @@ mod tests {
         assert!(matches!(world.judge("cp2", judge), Verdict::Satisfied));
         let text = manifest(&world, Component::Etcd, |words| {
             words.push("--initial-cluster=cp1=https://10.0.0.11:2380".into());
-            words.push("--initial-cluster-state=existing".into());
         });
         world.file(&Component::Etcd.manifest(), &text);
         assert!(matches!(world.judge("cp2", judge), Verdict::Satisfied));
+    }
+
+    #[test]
+    fn first_member_may_not_start_a_new_cluster() {
+        let mut world = world();
+        let text = manifest(&world, Component::Etcd, |words| words.retain(|word| !word.contains("cluster-state")));
+        world.file(&Component::Etcd.manifest(), &text);
+        assert_eq!(change(world.judge("cp2", judge)).diff, ["+ etcd --initial-cluster-state=existing"]);
     }
 
     #[test]

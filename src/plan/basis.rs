@@ -100,7 +100,7 @@ pub fn leader(input: &Input<'_>) -> NodeName {
     };
     let chosen = match input.cluster {
         Cluster::HalfFormed { node, .. } => Some(node.clone()),
-        Cluster::Live(_) => first(|facts| facts.kubernetes.readyz == Some(200)),
+        Cluster::Live(_) => first(|facts| facts.kubernetes.serves()),
         Cluster::Absent | Cluster::Unknown { .. } => first(|facts| !facts.kubernetes.shared_pki.is_empty()),
     };
     chosen

@@ -13,7 +13,7 @@ use crate::{
         name::NodeName,
         node::NodeSpec,
         observe::Observation,
-        plan::{Chain, Item, Notice, Owner, Plan, Verdict},
+        plan::{Chain, Extent, Item, Notice, Owner, Plan, Verdict},
         step::{Probe, Step, StepKind},
     },
     node,
@@ -58,8 +58,23 @@ pub fn build(input: &Input) -> Plan {
     plan.notices.extend(signing_keys::notices(input, &chains));
     plan.chains = chains;
     plan.notices.extend(encryption::notice(input, &basis.facts));
+    postpone(&mut plan, input, &basis);
     gates::set(&mut plan, input, &basis.leader);
     plan
+}
+
+/// Names the etcd members that keep their old settings for now.
+fn postpone(plan: &mut Plan, input: &Input, basis: &Basis) {
+    for node in input.spec.members() {
+        let Some(Observation::Seen(seen)) = input.observations.get(&node.name) else { continue };
+        let Some(why) = node::etcd_repair::postponed(&basis.context(node, seen)) else { continue };
+        plan.extent = Extent::Postpones;
+        plan.notices.push(Notice {
+            node: Some(node.name.clone()),
+            text: format!("its etcd member keeps its old settings for now: {why}, so a restart would stop etcd"),
+            hint: Some("`kbootstrap up` restarts it once the others are a healthy majority".to_owned()),
+        });
+    }
 }
 
 pub(super) fn item(step: &Step, verdict: Verdict) -> Item {

@@ -6,16 +6,15 @@ use crate::model::node::NodeSpec;
 use crate::shell;
 
 use super::HEADER;
-use super::images;
-use super::static_pods::{Component, flags};
+use super::static_pods::{Component, flags_with};
+use super::{extra_args, images};
 
 /// The unit's path.
-pub const UNIT_PATH: &str = "/etc/systemd/system/kbootstrap-etcd.service";
+pub const UNIT_PATH: &str = EtcdLayout::UNIT_PATH;
 /// The user that members run as. It can't log in.
 pub const USER: &str = "kbootstrap-etcd";
-/// The parameters of a member's first start. etcd reads them only while it has no data, and each member has its own. They are
-/// in a separate file, so that the unit is always rendered the same.
-pub const START_PATH: &str = "/var/lib/kbootstrap/etcd-start.env";
+/// The parameters of a member's first start.
+pub const START_PATH: &str = EtcdLayout::START_PATH;
 /// The parent folder of all installed versions.
 pub const PROGRAMS: &str = "/opt/kbootstrap/etcd";
 
@@ -36,8 +35,20 @@ pub fn credentials(etcd: EtcdLayout) -> String {
 /// once there is a leader. After a complete outage this depends on the other members, so there is no start timeout. The witness
 /// also runs pods, so etcd is in the root slice with ten times their weight, and the kernel's OOM killer chooses it last.
 pub fn unit(spec: &ClusterSpec, node: &NodeSpec) -> String {
-    let flags: String =
-        flags(spec, node, Component::Etcd).iter().map(|(flag, value)| format!(" \\\n  --{flag}={value}")).collect();
+    unit_with(spec, node, images::etcd_tag(spec))
+}
+
+/// The tag of the programs that a unit starts.
+pub fn tag_of(unit: &str) -> Option<&str> {
+    let path = unit.lines().find_map(|line| line.strip_prefix("ExecStart="))?;
+    let (tag, _) = path.strip_prefix(PROGRAMS)?.strip_prefix('/')?.split_once("/etcd")?;
+    tag.chars().all(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter)).then_some(tag)
+}
+
+/// The [`unit()`] for another version of etcd than wanted.
+pub fn unit_with(spec: &ClusterSpec, node: &NodeSpec, tag: &str) -> String {
+    let flags = flags_with(spec, node, Component::Etcd, tag);
+    let flags: String = flags.iter().map(|(flag, value)| format!(" \\\n  --{flag}={value}")).collect();
     format!(
         "{HEADER}\
 [Unit]
@@ -50,7 +61,7 @@ After=network-online.target
 Type=notify
 User={USER}
 EnvironmentFile=-{START_PATH}
-ExecStart={programs}/etcd{flags}
+ExecStart={PROGRAMS}/{tag}/etcd{flags}
 Restart=always
 RestartSec=2
 TimeoutStartSec=infinity
@@ -70,9 +81,16 @@ PrivateTmp=yes
 WantedBy=multi-user.target
 ",
         cluster = spec.name,
-        programs = programs(spec),
         data = EtcdLayout::Service.data_folder(),
     )
+}
+
+/// Whether static pods of etcd refuse to start a new cluster. kbootstrap then creates the first member's data, which it can't
+/// if the user's flags move that.
+pub fn seals(spec: &ClusterSpec) -> bool {
+    let flags = spec.overrides.cluster.get("etcd").map(|etcd| extra_args::flags(&etcd["local"]["extraArgs"]));
+    spec.etcd == EtcdLayout::Stacked
+        && !flags.into_iter().flatten().any(|(name, _)| name == "data-dir" || name == "wal-dir")
 }
 
 /// `NAME=URL` of each of these members, separated by commas: the initial cluster.

@@ -40,7 +40,7 @@ impl Component {
         format!("/etc/kubernetes/manifests/{}.yaml", self.name())
     }
 
-    /// Flags that only matter for a member's first start. They differ between members.
+    /// Flags that only matter for a member's first start. They differ between members, and stay unless they are set.
     pub const fn historical(self) -> &'static [&'static str] {
         match self {
             Self::Etcd => &["initial-cluster", "initial-cluster-state"],

@@ -71,6 +71,18 @@ kb_unmount_below() {
     while read -r kb_mount; do umount "$kb_mount" || exit; done
 }
 
+# kb_move_member FROM TO: moves an etcd member's data to another folder. FROM can be a link or a disk, and everything else in it
+# stays. Fails if a disk is mounted inside the data, because a move would empty it.
+kb_move_member() {
+  [ -d "$1" ] || return 0
+  if grep -qF " $(readlink -f "$1")/member" /proc/mounts; then
+    echo "something is mounted in $1/member: unmount it first" >&2
+    return 1
+  fi
+  rm -rf "$1/member.part" "$1/member.new" "$1/member.old"
+  [ ! -e "$1/member" ] || mv -t "$2" "$1/member"
+}
+
 # kb_docker URL [OPTION…]: calls Docker's API with curl. Not every distribution installs the client with Docker.
 kb_docker() { curl -q -fsS --unix-socket /run/docker.sock "$@"; }
 

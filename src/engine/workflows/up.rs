@@ -78,9 +78,14 @@ impl Workflow for Up {
 }
 
 async fn build(desired: &Desired, survey: &Survey, inventory: &Path) -> Plan {
+    let input = desired.input(survey);
+    // Without credentials from the inventory's CA, these may be the machines of another cluster.
+    if let Some(repair) = plan::repair::build(&input).filter(|_| survey.admin_conf.is_some()) {
+        return repair;
+    }
     let mut plan = match roll(desired, survey).await {
         Some(roll) => roll,
-        None => plan::build(&desired.input(survey)),
+        None => plan::repair::unless_full(&input, plan::build(&input)),
     };
     plan.notices.extend(witness::notice(inventory, survey));
     plan

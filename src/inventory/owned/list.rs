@@ -66,6 +66,7 @@ pub const OWNED: &[Owned] = &[
     own("cluster", &["dns", "disabled"], Reason("kbootstrap requires a working cluster DNS")),
     own("cluster", &["etcd", "external"], Reason("kbootstrap manages etcd")),
     own("cluster", &["etcd", "local", "dataDir"], FOLDERS),
+    own("cluster", &["etcd", "local", "extraArgs", "force-new-cluster"], Reason("it would split the cluster; see `kbootstrap etcd recover`")),
     own("cluster", &["etcd", "local", "imageRepository"], Key("cluster.image-repository")),
     own("cluster", &["encryptionAlgorithm"], Reason("kbootstrap creates the CA keys")),
     own("kubelet", &["apiVersion"], VERSION),

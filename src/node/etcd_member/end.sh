@@ -5,7 +5,7 @@ rm -rf "$kb_service_pki" "$kb_all_programs"
 if [ -d "$kb_service_data" ]; then
   # shellcheck disable=SC2174 # $kb_aside exists.
   mkdir -p -m 700 "$kb_aside/etcd"
-  find "$kb_service_data" -mindepth 1 -maxdepth 1 -exec mv -t "$kb_aside/etcd" {} +
+  kb_move_member "$kb_service_data" "$kb_aside/etcd"
 fi
 rm -f "$kb_service_file" "$kb_service_start"
 systemctl daemon-reload

@@ -4,8 +4,8 @@ kb_settle || exit 1
 systemctl -q stop "$kb_service" 2> /dev/null || :
 # Data of an earlier member on this machine.
 if [ -e "$kb_service_data/member" ]; then
-  kb_new_aside
-  mv "$kb_service_data/member" "$kb_aside/etcd-member"
+  kb_new_aside -etcd
+  kb_move_member "$kb_service_data" "$kb_aside"
 fi
 
 # From etcd 3.6 on, there may be a space after each comma.
@@ -32,4 +32,5 @@ kb_until 300 0.5 kb_promote || {
   journalctl --no-pager -n 5 -o cat -u "$kb_service" >&2
   exit 1
 }
+kb_seal
 kb_settle

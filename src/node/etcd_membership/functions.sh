@@ -21,7 +21,7 @@ kb_settled() {
   # A member that has never started has neither a name nor client URLs.
   if printf '%s\n' "$kb_list" | grep -qv '"name":"..*"clientURLs"'; then return 1; fi
   for kb_client_url in $(printf '%s\n' "$kb_list" | sed 's/.*"clientURLs":\["\([^"]*\)".*/\1/'); do
-    case $(kb_ask "$kb_client_url/health") in
+    case $(kb_ask "$kb_client_url/health?exclude=NOSPACE") in
       *'"health":"true"'*) ;;
       *) return 1 ;;
     esac

@@ -38,6 +38,7 @@ kb_pod_stopped() {
   kb_pod=$(crictl ps -q --label io.kubernetes.pod.namespace=kube-system --name '^etcd$') && [ -z "$kb_pod" ]
 }
 if [ ! -e "$kb_service_data/member" ]; then
+  kb_etcd_guard
   trap kb_undo EXIT
   if [ -e "$kb_manifest" ]; then mv -fT "$kb_manifest" "$kb_kept_manifest"; fi
   # kubelet notices within seconds that a manifest is gone, and gives the pod 30 s to stop.
@@ -60,14 +61,15 @@ if [ ! -e "$kb_service_data/member" ]; then
   sync -f "$kb_service_data"
   trap - EXIT
 fi
-chown -R "$kb_service_user:$kb_service_user" "$kb_service_data"
+chown -R "$kb_service_user:$kb_service_user" "$kb_service_data/"
 chmod 700 "$kb_service_data"
 
 # Starts the service, or restarts it if its unit file has changed.
 kb_old_unit=$(cat "$kb_service_file" 2> /dev/null) || :
-kb_put_start "$kb_initial_cluster" existing
+kb_seal
 kb_put_unit
 if [ "$kb_old_unit" != "$(cat "$kb_service_file")" ] || ! systemctl -q is-active "$kb_service"; then
+  kb_etcd_guard
   systemctl restart --no-block "$kb_service"
 fi
 # A member first reads all of its data.

@@ -86,6 +86,7 @@ impl Machine {
             ("chown", ":"),
             ("setpriv", ":"),
             ("sync", ":"),
+            ("ss", ":"),
             ("journalctl", ":"),
         ];
         all.extend(more);

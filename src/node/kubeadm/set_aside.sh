@@ -9,9 +9,7 @@ for kb_pod in $(crictl pods -q); do crictl -t 60s rmp -f "$kb_pod" > /dev/null; 
 
 case $kb_layout in
   stacked)
-    if [ -d "$kb_stacked_data" ]; then
-      find "$kb_stacked_data" -mindepth 1 -maxdepth 1 -exec mv -t "$kb_aside/etcd" {} +
-    fi
+    kb_move_member "$kb_stacked_data" "$kb_aside/etcd"
     # During a conversion to a service, a cluster has members of both kinds, and a machine may have data of both.
     if [ -d "$kb_service_data" ]; then
       kb_whole_aside=$kb_aside
@@ -46,7 +44,7 @@ fi
 
 kb_unmount_below /var/lib/kubelet
 if [ -d /var/lib/kubelet ]; then
-  find /var/lib/kubelet/ -mindepth 1 -maxdepth 1 -exec mv -t "$kb_aside/kubelet" {} +
+  find /var/lib/kubelet/ -mindepth 1 -maxdepth 1 ! -name lost+found -exec mv -t "$kb_aside/kubelet" {} +
 fi
 rm -rf /var/lib/kbootstrap/stamps/kubelet.service /var/lib/kbootstrap/stamps/kubelet-restart-due \
   /var/lib/kbootstrap/manifests

@@ -7,4 +7,4 @@ kb_prepare_etcd
 kb_write "$KB_IN/kubeadm.yaml" 600 root:root printf %s "$kb_config"
 # The next control plane only needs this one's etcd member. The health check waits for its API server.
 kb_kubeadm join --config "$KB_IN/kubeadm.yaml" --skip-phases=kubelet-start,wait-control-plane \
-  --ignore-preflight-errors=FileAvailable--etc-kubernetes-kubelet.conf,Port-10250
+  --ignore-preflight-errors=FileAvailable--etc-kubernetes-kubelet.conf,Port-10250,"$kb_folder_check"

@@ -89,7 +89,7 @@ impl Manifest {
         }
         for flag in component.historical() {
             if let Some(value) = there.get(*flag) {
-                wanted.insert((*flag).to_owned(), value.clone());
+                wanted.entry((*flag).to_owned()).or_insert_with(|| value.clone());
             }
         }
         diff.extend(diff::flags(name, &there, &wanted));

@@ -41,7 +41,9 @@ if kb_until 300 1 kb_decided && [ "$kb_exits" -lt 3 ]; then
 fi
 
 crictl ps -a --name "^$kb_name$" >&2 || :
-crictl logs --tail 12 "$(kb_ids -a | head -n 1)" >&2 || :
+# After a wrong flag, the last lines only list the right ones.
+kb_log=$(crictl logs --tail 1000 "$(kb_ids -a | head -n 1)" 2>&1) || :
+printf '%s\n' "$kb_log" | grep -a -m 1 -E '^flag provided but|^invalid .*value' >&2 || printf '%s\n' "$kb_log" | tail -n 12 >&2
 # Never goes back to another version: etcd's data may already have the format of the new one.
 if [ ! -e "$kb_good" ] || [ "$(kb_tag "$kb_good")" != "$(kb_tag "$kb_manifest")" ]; then
   echo "$kb_name isn't healthy with its new manifest, $kb_manifest" >&2

@@ -2,7 +2,7 @@
 
 use super::{BEGUN, Context, stamp_path, target};
 use crate::model::op::Op;
-use crate::node::policies;
+use crate::node::{etcd_guard, policies};
 use crate::render;
 use crate::shell;
 use crate::step::op;
@@ -63,7 +63,6 @@ pub fn upgrade(verb: Verb, etcd: Etcd, context: &Context<'_>) -> Op {
             ("kb_pause_image", &context.spec.release.pause_image(&context.spec.image_repository)),
         ],
     );
-    op::node("kubeadm.upgrade", what, policies + &upgrade, UPGRADE_S)
-        .needs_turn()
-        .stops_member_if(etcd == Etcd::Changes)
+    let op = op::node("kubeadm.upgrade", what, policies + &upgrade, UPGRADE_S).needs_turn();
+    if etcd == Etcd::Changes { etcd_guard::guarded(op) } else { op }
 }

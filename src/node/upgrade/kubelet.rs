@@ -1,6 +1,11 @@
 //! Restarts kubelet with another configuration or version.
 
-use crate::{model::op::Op, node::kubelet, shell, step::op};
+use crate::{
+    model::{etcd::EtcdLayout, op::Op},
+    node::{etcd_guard, kubelet},
+    shell,
+    step::op,
+};
 
 /// systemd's own limits for stopping and starting are 90 s each.
 const RESTART_S: u32 = 240;
@@ -21,10 +26,12 @@ pub fn restart() -> Op {
 /// re-creates every static pod a few seconds after it reports itself healthy, and gives the old ones one second to end
 /// (`HandlePodCleanups`). Waits until the old pods are gone, because only the new ones are worth checking. A pod that
 /// stays is accepted.
-pub fn restart_with_static_pods() -> Op {
+pub fn restart_with_static_pods(etcd: EtcdLayout) -> Op {
     let file = shell::file(include_str!("kubelet/static_pods.sh"), &[("kb_seconds", &ANEW_S)]);
     let script = shell::function("kb_restart", &text()) + &file;
-    op::node(RESTART, "restart kubelet, and wait until it has re-created the static pods", script, RESTART_S + ANEW_S)
+    let what = "restart kubelet, and wait until it has re-created the static pods";
+    let op = op::node(RESTART, what, script, RESTART_S + ANEW_S).needs_turn();
+    if etcd == EtcdLayout::Stacked { etcd_guard::guarded(op) } else { op }
 }
 
 /// Shell code that restarts kubelet and waits until it's healthy.
@@ -51,7 +58,7 @@ mod tests {
         );
         let all = [("crictl", crictl.as_str()), ("systemctl", ":"), ("curl", ":"), ("rm", ":")];
         let path = programs(folder.path(), &all);
-        let Work::Node { script, .. } = restart_with_static_pods().work else { panic!("a node's") };
+        let Work::Node { script, .. } = restart_with_static_pods(EtcdLayout::Service).work else { panic!("a node's") };
         sh_with(&in_no_time(folder.path(), &script), &[("PATH", &path)]).unwrap();
         let asked = std::fs::read_to_string(folder.path().join("asked")).unwrap().lines().count();
         assert_eq!(asked, 6);

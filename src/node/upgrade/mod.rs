@@ -118,6 +118,11 @@ pub fn is_beyond(seen: &Seen, version: KubeVersion) -> bool {
     ["kubeadm", "kubelet"].iter().any(|package| installed(seen, package).is_some_and(|found| found > version))
 }
 
+/// Whether the node's kubeadm has the wanted minor version.
+pub(super) fn has_wanted_kubeadm(context: &Context<'_>) -> bool {
+    installed(context.seen, "kubeadm").is_some_and(|found| found.minor() == target(context).minor())
+}
+
 fn installed(seen: &Seen, package: &str) -> Option<KubeVersion> {
     KubeVersion::of_package(seen.packages.get(package)?.version.as_deref()?)
 }

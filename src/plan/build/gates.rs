@@ -132,6 +132,10 @@ impl Order<'_> {
         if plan.items().any(|(owner, item)| *owner != Owner::Cluster && item.verdict.is_change()) {
             let last = [Action::CorednsSpread, Action::Tokens, Action::HealthCheck, Action::Manifests];
             items(plan).filter(|item| self.changes(item, &last)).for_each(|item| item.waits.push(Gate::NodesSettled));
+        } else if !plan.unknown().is_empty() {
+            // It would wait ten minutes for a machine that is off.
+            let checks = items(plan).filter(|item| self.changes(item, &[Action::HealthCheck]));
+            checks.for_each(|item| item.waits.push(Gate::NodesSettled));
         }
     }
 

@@ -173,7 +173,7 @@ impl Roll<'_> {
         let mut notices = build::notices(&self.input.base);
         notices.extend(signing_keys::notices(&self.input.base, &chains));
         notices.extend(checks::notices(self));
-        let mut plan = Plan { chains, notices, max_failed: self.input.terms.max_failed, settling: false };
+        let mut plan = Plan { chains, notices, max_failed: self.input.terms.max_failed, ..Plan::default() };
         // During an upgrade, an etcd member may not answer because kubelet has just restarted it.
         let passes = plan.refusals().all(|(_, item, _)| item.step.as_str() == checks::ETCD);
         plan.settling = roll::any_begun(self) && plan.refusals().next().is_some() && passes;

@@ -38,8 +38,16 @@ pub fn parts(roll: &Roll, steps: &[Step], context: &Context<'_>, stage: &Stage, 
                 item.verdict = assert::judge(*that, &Context { spec: &roll.last, ..*context });
             }
             StepKind::Packages(wishes) => item.verdict = upgrade::judge_upgrade(wishes, context),
-            // `kubeadm upgrade` writes these files again, so what was seen in them is outdated by then.
-            StepKind::Action(Action::StaticPods) if !stage.kubeadm => item.verdict = Verdict::Satisfied,
+            // `kubeadm upgrade` writes these files again, so what was seen in them is outdated by then. It leaves
+            // an etcd alone that keeps its version.
+            StepKind::Action(Action::StaticPods) if !stage.kubeadm => {
+                item.verdict = match etcd(roll, context.node) {
+                    Etcd::Stays => {
+                        crate::node::static_pods::judge_only(context, &[render::static_pods::Component::Etcd])
+                    }
+                    Etcd::Changes | Etcd::Elsewhere => Verdict::Satisfied,
+                };
+            }
             StepKind::Action(Action::Encryption) if item.verdict.is_change() => {
                 item.verdict = op::refused(
                     "the encryption keys for Secrets must change too, which isn't possible during an upgrade",
@@ -224,7 +232,7 @@ fn etcd(roll: &Roll, node: &NodeSpec) -> Etcd {
 fn restart(roll: &Roll, node: &NodeSpec) -> Op {
     let found = roll.live.nodes.get(&node.name).and_then(|node| node.kubelet.parse::<KubeVersion>().ok());
     match found.is_some_and(|found| found.minor() != roll.target().minor()) && node.is_control_plane() {
-        true => upgrade::restart_with_static_pods().needs_turn().stops_member_if(roll.spec.etcd == EtcdLayout::Stacked),
+        true => upgrade::restart_with_static_pods(roll.spec.etcd),
         false => upgrade::restart(),
     }
 }

@@ -14,7 +14,12 @@ use crate::{
         node::NodeSpec,
         version::KubeadmApi,
     },
-    render::{etcd::loopback_url, extra_args, merge::merge, security},
+    render::{
+        etcd::{loopback_url, seals},
+        extra_args,
+        merge::merge,
+        security,
+    },
 };
 
 /// How long an API server keeps answering after it was told to stop, while it already reports that it isn't ready.
@@ -58,6 +63,10 @@ pub fn cluster(spec: &ClusterSpec) -> Value {
     if etcd == EtcdLayout::Service {
         // The user's settings for local etcd apply to our unit. kubeadm doesn't accept both.
         config["etcd"] = external_etcd(spec);
+    }
+    if seals(spec) {
+        // Without it, the first member starts an empty cluster if its data is gone. After an upgrade, all would.
+        add_args(&mut config["etcd"], "local", &[("initial-cluster-state", "existing".to_owned())]);
     }
     let mut api_server = vec![
         ("shutdown-delay-duration", SHUTDOWN_DELAY.to_owned()),

@@ -1,0 +1,157 @@
+use super::*;
+use crate::{
+    model::{facts::EtcdMember, observe::UnitSeen},
+    step::testing::{World, change, in_no_time, kinds, programs, reason, script, sh_with},
+};
+
+/// Two control planes and a worker with the witness.
+fn service(mut world: World) -> World {
+    world.spec.nodes.retain(|node| node.name.as_str() != "cp3");
+    world.spec.etcd = EtcdLayout::Service;
+    world.spec.witness = Some("w1".parse().unwrap());
+    if let Cluster::Live(_) = &world.cluster {
+        let members = ["cp1", "cp2", "w1"].map(|name| EtcdMember {
+            id: name.into(),
+            name: name.into(),
+            peer_urls: vec![etcd::peer_url(world.spec.node(&name.parse().unwrap()).unwrap())],
+            learner: false,
+        });
+        world.etcd_mut().members = members.into();
+    }
+    world
+}
+
+/// Sets the state that the step leaves when it's done.
+fn set_running(world: &mut World, node: &str) {
+    let text = etcd::unit(&world.spec, world.spec.node(&node.parse().unwrap()).unwrap());
+    world.file(etcd::UNIT_PATH, &text);
+    let unit = UnitSeen { active: "active".into(), enabled: "enabled".into(), ..UnitSeen::default() };
+    world.seen.units.insert(EtcdLayout::UNIT.into(), unit);
+    world.seen.facts.kubernetes.etcd_service = true;
+    world.seen.facts.kubernetes.etcd_state.sealed = true;
+}
+
+#[test]
+fn all_members_start_at_once() {
+    let world = service(World::bare());
+    for node in ["cp1", "cp2", "w1"] {
+        let form = change(world.judge(node, judge));
+        assert_eq!((kinds(&form), form.late()), (vec!["etcd.install", "etcd.start"], vec![Late::EtcdMember]), "{node}");
+        assert_eq!(form.diff, ["+ etcd member, one of 3: cp1, cp2, w1"]);
+    }
+    let mut stacked = World::bare();
+    assert!(matches!(stacked.judge("cp1", judge), Verdict::Satisfied));
+    stacked.spec.etcd = EtcdLayout::Service;
+    assert!(matches!(stacked.judge("w1", judge), Verdict::Satisfied), "three members are enough");
+}
+
+#[test]
+fn only_changed_members_restart() {
+    let mut world = service(World::live("w1"));
+    set_running(&mut world, "w1");
+    assert!(matches!(world.judge("w1", judge), Verdict::Satisfied));
+    world.seen.units.get_mut(EtcdLayout::UNIT).unwrap().active = "failed".into();
+    let restart = change(world.judge("w1", judge));
+    assert_eq!(kinds(&restart), ["etcd.install", "etcd.restart"]);
+    assert!(restart.disrupts.is_some());
+    world.seen.facts.kubernetes.etcd_state.trouble = Some(Trouble::Empty);
+    assert!(matches!(world.judge("w1", judge), Verdict::Satisfied), "a restart doesn't bring data back");
+}
+
+#[test]
+fn crash_loop_does_not_count_as_running() {
+    let mut world = service(World::live("w1"));
+    set_running(&mut world, "w1");
+    world.seen.units.get_mut(EtcdLayout::UNIT).unwrap().active = "activating".into();
+    assert!(matches!(world.judge("w1", judge), Verdict::Satisfied));
+    world.seen.facts.kubernetes.etcd_state.trouble = Some(Trouble::Crashes("invalid value".into()));
+    assert_eq!(kinds(&change(world.judge("w1", judge))), ["etcd.install", "etcd.restart"]);
+}
+
+#[test]
+fn member_of_an_earlier_release_is_sealed_without_a_restart() {
+    let mut world = service(World::live("w1"));
+    set_running(&mut world, "w1");
+    world.seen.facts.kubernetes.etcd_state.sealed = false;
+    let seal = change(world.judge("w1", judge));
+    assert_eq!((kinds(&seal), seal.disrupts), (vec!["etcd.seal"], None));
+}
+
+#[test]
+fn no_member_starts_below_a_disk_that_is_not_mounted() {
+    let mut world = World::bare();
+    world.seen.facts.kubernetes.etcd_state.unmounted.insert(EtcdLayout::Stacked, "/var/lib/etcd".into());
+    assert!(reason(world.judge("cp2", judge)).contains("/var/lib/etcd, which isn't mounted"));
+    assert!(matches!(world.judge("w1", judge), Verdict::Satisfied));
+}
+
+#[test]
+fn new_member_joins_a_running_cluster() {
+    let mut world = service(World::live("w1"));
+    world.etcd_mut().members.pop();
+    assert_eq!(kinds(&change(world.judge("w1", judge))), ["etcd.install", "etcd.join"]);
+    world.facts.clear();
+    assert!(matches!(world.judge("w1", judge), Verdict::Unknown(_)));
+}
+
+#[test]
+fn unneeded_witness_leaves() {
+    let mut world = service(World::live("w1"));
+    set_running(&mut world, "w1");
+    world.spec.witness = None;
+    assert_eq!(kinds(&change(world.judge("w1", judge))), [LEAVE]);
+    world.facts.clear();
+    assert!(matches!(world.judge("w1", judge), Verdict::Unknown(_)), "it may be the witness");
+}
+
+#[test]
+fn member_list_of_a_worker_is_ignored() {
+    let mut world = service(World::live("w1"));
+    let facts = world.facts.remove(&"cp1".parse().unwrap()).unwrap();
+    world.facts.insert("w1".parse().unwrap(), facts);
+    assert!(matches!(world.judge("w1", judge), Verdict::Unknown(_)));
+}
+
+#[test]
+fn layout_of_a_running_cluster_cannot_change() {
+    let mut world = World::live("cp1");
+    world.spec.etcd_given = Some(EtcdLayout::Service);
+    assert_eq!(reason(world.judge("cp1", judge)), "the cluster's etcd is stacked, but the inventory says service");
+}
+
+/// Restarts a single member, which had this unit, with the flag `--quota-backend-bytes=QUOTA`. etcd crashes with `8Gi`. Returns
+/// the error, and the unit that it has in the end.
+fn restart_with(quota: &str, old: impl FnOnce(String) -> String) -> (Option<String>, String) {
+    let mut world = service(World::live("w1"));
+    set_running(&mut world, "w1");
+    let folder = tempfile::tempdir().unwrap();
+    let at = folder.path().to_str().unwrap();
+    let file = folder.path().join(EtcdLayout::UNIT);
+    std::fs::write(&file, old(world.seen.text(etcd::UNIT_PATH).unwrap().to_string())).unwrap();
+    let flag = serde_json::json!({"etcd": {"local": {"extraArgs": {"quota-backend-bytes": quota}}}});
+    world.spec.overrides.cluster = flag.as_object().unwrap().clone();
+    let restart = change(world.judge("w1", judge));
+    let script = script(&restart, 1).replace("/etc/systemd/system", at).replace("/var/lib/kbootstrap", at);
+    let systemctl = format!(
+        "case $1 in stop) touch {at}/down ;; start) grep -q 8Gi {} || rm {at}/down ;; show) echo 3 ;; esac",
+        file.display()
+    );
+    let curl = format!(r#"[ ! -e {at}/down ] && echo '{{"header":{{"member_id":"1"}},"members":[{{"ID":"1"}}]}}'"#);
+    let journal = r#"echo 'invalid value "8Gi" for flag'; seq 200"#;
+    let path = programs(folder.path(), &[("systemctl", &systemctl), ("curl", &curl), ("journalctl", journal)]);
+    std::fs::write(folder.path().join("cluster.toml"), "").unwrap();
+    let error = sh_with(&in_no_time(folder.path(), &script), &[("PATH", &path)]).err();
+    (error, std::fs::read_to_string(file).unwrap())
+}
+
+#[test]
+fn member_that_does_not_come_back_gets_its_last_good_unit() {
+    let (error, unit) = restart_with("8000000000", |old| old);
+    assert!(error.is_none() && unit.contains("8000000000"), "{error:?}");
+    let (error, unit) = restart_with("8Gi", |old| old);
+    let error = error.unwrap();
+    assert!(error.starts_with("invalid value \"8Gi\"") && error.contains("etcd works again"), "{error}");
+    assert!(!unit.contains("quota-backend-bytes"), "{unit}");
+    let (error, unit) = restart_with("8Gi", |old| old.replace("/etcd/3.5.", "/etcd/3.4."));
+    assert!(error.is_some() && unit.contains("8Gi"), "never back to another minor version");
+}

@@ -1,0 +1,51 @@
+//! Makes a new etcd from the data of one member, after the majority is gone for good.
+
+use super::{etcd_alone, etcd_guard, etcd_member};
+use crate::{
+    model::{
+        etcd::EtcdLayout,
+        node::NodeSpec,
+        op::{Excuse, Op},
+    },
+    render::static_pods::Component,
+    shell,
+    step::{Context, op},
+};
+
+/// Where the copy of the data is while etcd reads it.
+const WORK: &str = "/var/lib/kbootstrap/recover";
+/// Includes several copies of several GiB.
+const RECOVER_S: u32 = 1800;
+
+/// Restarts this node's member as the only one. It gets a new cluster id, so that no old member can connect.
+pub fn recover(context: &Context<'_>) -> Op {
+    let url =
+        |node: &NodeSpec| format!("https://{}", std::net::SocketAddr::new(node.node_ip(), EtcdLayout::CLIENT_PORT));
+    let others: Vec<String> = context.spec.members().filter(|node| node.name != context.node.name).map(url).collect();
+    let recover = shell::file(
+        include_str!("etcd_recovery/recover.sh"),
+        &[
+            ("kb_other_urls", &others.join(" ")),
+            ("kb_layout", &context.spec.etcd),
+            ("kb_manifest", &Component::Etcd.manifest()),
+            ("kb_work", &WORK),
+        ],
+    );
+    let script = [
+        // An IPv6 address in brackets would be a pattern.
+        "set -f\n".to_owned(),
+        etcd_guard::functions(),
+        etcd_member::variables(),
+        etcd_alone::functions(context),
+        shell::function("kb_from_snapshot", &etcd_alone::from_snapshot(context, WORK)),
+        recover,
+    ];
+    op::node("etcd.recover", "start etcd with this member's data, without the others", script.concat(), RECOVER_S)
+        .excused(Excuse::Repair)
+}
+
+/// Joins a control plane's member to the context's leader, which is the recovered witness. API servers use only the member on
+/// their own machine.
+pub fn join(context: &Context<'_>) -> Op {
+    etcd_member::join_op(context).excused(Excuse::Repair)
+}

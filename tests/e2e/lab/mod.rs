@@ -16,6 +16,7 @@ mod formed;
 mod health;
 mod key;
 pub mod kills;
+pub mod members;
 mod outcome;
 pub mod probe;
 mod record;

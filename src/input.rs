@@ -166,3 +166,8 @@ fn invalid_after(valid: &str, encoding: &'static str) -> Unreadable {
     let last = valid.trim_start_matches(MARK).rsplit('\n').next().unwrap_or_default();
     Unreadable::Encoding { encoding, line: valid.matches('\n').count() + 1, column: last.chars().count() + 1 }
 }
+
+#[cfg(test)]
+pub mod testing;
+#[cfg(test)]
+mod tests;

@@ -82,11 +82,13 @@ pub struct Reader {
     dialect: Dialect,
     values: usize,
     copied: usize,
+    /// The cost of parsing documents again.
+    repeated: usize,
 }
 
 impl Reader {
     pub fn new(dialect: Dialect) -> Self {
-        Self { dialect, values: 0, copied: 0 }
+        Self { dialect, values: 0, copied: 0, repeated: 0 }
     }
 
     /// Whether a limit was passed, so that nothing more can be read.
@@ -169,3 +171,6 @@ pub fn value(text: &str, dialect: Dialect) -> Result<Value, Error> {
 pub fn read<T: DeserializeOwned>(text: &str) -> Result<T, Invalid> {
     serde_json::from_value(value(text, Dialect::Configuration)?.into()).map_err(|why| Invalid::new(why.to_string()))
 }
+
+#[cfg(test)]
+mod tests;

@@ -3,27 +3,68 @@
 use std::borrow::Cow;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
-use granit_parser::{ErrorKind, Event, Marker, Parser, ScalarStyle, Tag};
+use granit_parser::{ErrorKind, Event, Marker, Parser, ScalarStyle, ScanError, Tag};
 
 use super::build::{Builder, too_deep};
 use super::split::Part;
 use super::{DEEPEST, Dialect, Document, Error, Mapping, Reader, Value, plain};
 use crate::model::invalid::Invalid;
 
+/// The most bytes that one reader parses a second time, after [`conform`].
+const MOST_REPEATED: usize = 16 << 20;
+
+/// Why parsing stopped.
+struct Stop {
+    error: Error,
+    /// The same document in a form that the parser may accept.
+    instead: Option<String>,
+}
+
 /// The document of a part, if it has one.
 pub fn read(reader: &mut Reader, part: Part<'_>) -> Result<Vec<Document>, Error> {
-    let dialect = reader.dialect;
     // kubectl ends the last line, which adds a line end to a block of text there.
-    let is_open = dialect == Dialect::Manifest && !part.text.ends_with('\n');
-    let text = if is_open { Cow::Owned(format!("{}\n", part.text)) } else { Cow::Borrowed(part.text) };
+    let is_open = reader.dialect == Dialect::Manifest && !part.text.ends_with('\n');
+    let mut text = if is_open { Cow::Owned(format!("{}\n", part.text)) } else { Cow::Borrowed(part.text) };
+    let spent = (reader.values, reader.copied);
+    loop {
+        match parse(reader, Part { text: &text, ..part }) {
+            Ok(documents) => return check_characters(part).map(|()| documents),
+            Err(Stop { instead: Some(instead), .. }) if reader.repeated + instead.len() <= MOST_REPEATED => {
+                reader.repeated += instead.len() + (reader.values - spent.0) + (reader.copied - spent.1);
+                (reader.values, reader.copied) = spent;
+                text = Cow::Owned(instead);
+            }
+            Err(stop) => return Err(stop.error),
+        }
+    }
+}
+
+/// Rewrites a place that YAML 1.2 forbids but kubectl accepts. Values and line numbers stay the same.
+fn conform(text: &str, why: &ScanError) -> Option<String> {
+    let (before, after) = text.split_at(text.char_indices().nth(why.marker().index())?.0);
+    match why.kind() {
+        // A line of a text in quotes. Its indentation means nothing.
+        ErrorKind::InvalidQuotedScalarIndent | ErrorKind::TabInIndentation => {
+            Some(format!("{before}{:16}{}", "", after.trim_start_matches('\t')))
+        }
+        // `[cat, -]`
+        ErrorKind::PlainScalarStartsWithDashFlowIndicator => Some(format!("{before}'-'{}", after.strip_prefix('-')?)),
+        // `"a"# b`
+        ErrorKind::CommentNotSeparated if after.starts_with('#') => Some(format!("{before} {after}")),
+        _ => None,
+    }
+}
+
+fn parse(reader: &mut Reader, part: Part<'_>) -> Result<Vec<Document>, Stop> {
+    let dialect = reader.dialect;
     let options = granit_parser::options! { flow_nesting_limit: DEEPEST, block_nesting_limit: DEEPEST };
-    let error = |why, at: &Marker| part.error(why, at.line(), at.col() + 1);
+    let error = |why, at: &Marker| Stop { error: part.error(why, at.line(), at.col() + 1), instead: None };
     let mut builder = Builder::new(reader);
     let (mut line, mut item_lines, mut has_ended) = (None, Vec::new(), false);
-    for event in Parser::new_from_str_with_options(&text, options) {
+    for event in Parser::new_from_str_with_options(part.text, options) {
         let (event, span) = event.map_err(|why| match why.kind() {
             ErrorKind::RecursionLimitExceeded => error(too_deep(), why.marker()),
-            _ => error(Invalid::new(why.info()), why.marker()),
+            _ => Stop { instead: conform(part.text, &why), ..error(Invalid::new(why.info()), why.marker()) },
         })?;
         if event.is_node() {
             line.get_or_insert(part.before + span.start.line());
@@ -53,7 +94,6 @@ pub fn read(reader: &mut Reader, part: Part<'_>) -> Result<Vec<Document>, Error>
         };
         built.map_err(|why| error(why, &span.start))?;
     }
-    check_characters(part)?;
     let value = builder.finish();
     Ok(line.map(|line| Document { line, value, item_lines }).into_iter().collect())
 }

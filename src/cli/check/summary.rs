@@ -85,9 +85,10 @@ pub fn table(spec: &ClusterSpec, paint: Paint) -> Vec<String> {
         (0..headings.len()).filter(|column| rows.iter().any(|row| !row[*column].is_empty())).collect();
     let width =
         |column: usize| rows.iter().map(|row| row[column].chars().count()).chain([headings[column].len()]).max();
+    let widths: Vec<usize> = (0..headings.len()).map(|column| width(column).unwrap_or(0)).collect();
     let line = |cells: &[&str]| {
         let padded: Vec<String> =
-            used.iter().map(|column| format!("{:<1$}", cells[*column], width(*column).unwrap_or(0))).collect();
+            used.iter().map(|column| format!("{:<1$}", cells[*column], widths[*column])).collect();
         padded.join("  ").trim_end().to_owned()
     };
     let heading = line(&headings);

@@ -1,6 +1,6 @@
 //! Nodes must differ from each other, and their number must be able to form a cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::diag::toml::{At, Document};
 use crate::diag::{Problem, Span};
@@ -18,7 +18,7 @@ pub fn check(document: &Document<'_>, raw: &Inventory, count: Count) {
     // address, and not at that address.
     let (given, by_default): (Vec<&Node>, Vec<&Node>) = raw.nodes.iter().partition(|node| node.node_ip_given);
     // Don't report the same duplicate twice.
-    let ips = by_default.into_iter().chain(given).flat_map(Node::ips).filter(|ip| !doubled.contains(&ip.span));
+    let ips = by_default.into_iter().chain(given).flat_map(Node::ips).filter(|ip| !doubled.contains(&ip.span.start));
     differ(document, "node-ip", "`node-ip`", ips.map(|ip| ip.map(|ip| ip.to_string())));
     for node in &raw.nodes {
         labels(document, node);
@@ -39,17 +39,17 @@ fn address(node: &Node, raw: &Inventory) -> Option<At<String>> {
     text(node.address.as_ref()).map(|address| address.map(|address| format!("{address} port {port}")))
 }
 
-/// Reports equal values and returns their places.
-fn differ(document: &Document<'_>, what: &str, one: &str, values: impl Iterator<Item = At<String>>) -> Vec<Span> {
+/// Reports equal values and returns where they start.
+fn differ(document: &Document<'_>, what: &str, one: &str, values: impl Iterator<Item = At<String>>) -> BTreeSet<usize> {
     let mut seen: BTreeMap<String, Span> = BTreeMap::new();
-    let mut doubled = Vec::new();
+    let mut doubled = BTreeSet::new();
     for At { value, span } in values {
         if let Some(first) = seen.get(&value) {
             let message = format!("two nodes have the same {what}: {value}");
             let (label, other) = if first.start < span.start { ("again", "first here") } else { ("here", "and here") };
             let problem = Problem::at(span.clone(), message).label(label).other(first.clone(), other);
             document.push(problem.hint(format!("every node needs its own {one}")));
-            doubled.push(span);
+            doubled.insert(span.start);
         } else {
             seen.insert(value, span);
         }

@@ -191,7 +191,7 @@ pub(crate) async fn apply(
         return refused(404, "NotFound", format!("there is no kind {} in {}", name.kind, name.api_version));
     };
     if let Err(why) = check_namespace(name, is_namespaced) {
-        return refused(422, "Invalid", why.to_string());
+        return refused(422, "Invalid", format!("{why}: {}", why.way_out().unwrap_or_default()));
     }
     let mut object = object.clone();
     if name.group() == "apps" && object["spec"]["replicas"].is_null() {

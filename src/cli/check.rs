@@ -3,16 +3,15 @@
 mod summary;
 
 use std::collections::BTreeSet;
-use std::io::{read_to_string, stdin};
 use std::path::PathBuf;
 
 pub use summary::table;
 
-use super::{Format, Inventory, Output};
+use super::{Format, Inventory, Output, kustomize};
 use crate::engine::Failure;
-use crate::error::{Error, ExitStatus};
+use crate::error::ExitStatus;
 use crate::facts::openpgp::PublicKey;
-use crate::inventory::{self, Count, Places, Refusal, manifests};
+use crate::inventory::{self, Count, Refusal, manifests};
 use crate::model::cluster::{ClusterSpec, RuntimeKind};
 use crate::model::manifest::ManifestFolder;
 use crate::ui::json::check::Document;
@@ -39,24 +38,25 @@ impl Check {
     pub fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
         let (path, home) = (self.inventory.file()?, std::env::home_dir());
         let loaded = match path.to_str() {
-            Some("-") => load_standard_input(home),
+            Some("-") => inventory::load_stream("standard input", std::io::stdin(), home),
             _ => inventory::load(path, home.as_deref(), Count::Odd),
         };
         let spec = match loaded {
             Ok(spec) => {
                 let here: Vec<ManifestFolder> =
                     spec.manifests.iter().filter(|set| set.path.exists()).cloned().collect();
-                manifests::read(&spec.components, &here).map(|_| spec)
+                let sets = manifests::read(&spec.components, &here, spec.release.kubernetes, &kustomize::render);
+                sets.map(|sets| ([warnings(&spec), manifests::warnings(&sets)].concat(), spec))
             }
             Err(Refusal::Invalid(problems)) => Err(vec![*problems]),
             Err(refusal) => return Err(refusal.into()),
         };
         match (spec, output.format()) {
-            (Ok(spec), Format::Human) => {
+            (Ok((warnings, spec)), Format::Human) => {
                 output.result(&summary::of(&spec, output.paint()))?;
-                warnings(&spec).iter().for_each(|warning| output.warn(warning));
+                warnings.iter().for_each(|warning| output.warn(warning));
             }
-            (Ok(spec), Format::Json) => output.document(&Document::sound(&spec, warnings(&spec)))?,
+            (Ok((warnings, spec)), Format::Json) => output.document(&Document::sound(&spec, warnings))?,
             (Err(problems), Format::Json) => {
                 output.document(&Document::unsound(&problems))?;
                 return Ok(ExitStatus::Usage);
@@ -65,14 +65,6 @@ impl Check {
         }
         Ok(ExitStatus::Done)
     }
-}
-
-/// Reads an inventory from standard input. Paths in it are relative to the current folder.
-fn load_standard_input(home: Option<PathBuf>) -> Result<ClusterSpec, Refusal> {
-    let text = read_to_string(stdin())
-        .map_err(|why| Refusal::Unreadable(Error::new("read standard input").cause(why).exit(ExitStatus::Usage)))?;
-    let places = Places { home, ..Places::default() };
-    inventory::parse("standard input", &text, &places).map_err(|problems| Refusal::Invalid(Box::new(problems)))
 }
 
 /// A patch of Kubernetes that kbootstrap doesn't know, and files that the inventory names but this machine doesn't have. Those are

@@ -5,7 +5,7 @@ mod ways;
 
 use std::{
     fs,
-    io::{self, ErrorKind, Write},
+    io::{self, Write},
     os::unix::fs::{MetadataExt, fchown},
     path::{Path, PathBuf},
     slice,
@@ -20,6 +20,7 @@ use crate::{
     api::{AdminConf, Way, admin, client, is_kubeconfig_of, kubeconfig, user_certificate},
     engine::Failure,
     error::{Error, ExitStatus},
+    input,
     model::{secret::Secret, timeout::Timeout},
     pki, ui,
 };
@@ -158,7 +159,7 @@ fn no_credentials(seen: &ControlPlanes) -> Error {
 /// Writes the file. An existing one is replaced only if its text `is_ours`.
 fn write(path: &Path, text: &Secret<String>, is_ours: impl Fn(&str) -> bool) -> Result<(), Error> {
     let failed = |why: io::Error| Error::new(format!("write {}", path.display())).cause(why);
-    match fs::read_to_string(path) {
+    match input::text(path, input::GENERATED) {
         Ok(there) if !is_ours(&there) => {
             return Err(failed(io::Error::other(
                 "the file exists, and isn't a kubeconfig for only this cluster and user",
@@ -166,8 +167,8 @@ fn write(path: &Path, text: &Secret<String>, is_ours: impl Fn(&str) -> bool) -> 
             .hint("pass another file with --to, or add the cluster to your own kubeconfig with --merge"));
         }
         Ok(_) => {}
-        Err(why) if why.kind() == ErrorKind::NotFound => {}
-        Err(why) => return Err(failed(why)),
+        Err(why) if why.is_missing() => {}
+        Err(why) => return Err(failed(io::Error::other(why))),
     }
     replace(path, text).map_err(failed)
 }

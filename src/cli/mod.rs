@@ -18,6 +18,7 @@ mod hints;
 mod init;
 mod inventory;
 mod kubeconfig;
+mod kustomize;
 mod man;
 mod node;
 mod open;

@@ -1,7 +1,6 @@
 //! What commands that connect to machines need first: the inventory, the playbook, and sometimes sudo's password.
 
 use std::{
-    fs,
     io::{IsTerminal, stderr, stdin},
     path::Path,
     rc::Rc,
@@ -58,7 +57,8 @@ pub fn desired(machines: &Machines) -> Result<Desired, Failure> {
 pub fn desired_with_manifests(machines: &Machines) -> Result<Desired, Failure> {
     let mut spec = machines.inventory.spec()?;
     download::complete(&mut spec.components)?;
-    spec.sets = Some(manifests::read(&spec.components, &spec.manifests).map_err(Failure::Problems)?);
+    let sets = manifests::read(&spec.components, &spec.manifests, spec.release.kubernetes, &super::kustomize::render);
+    spec.sets = Some(sets.map_err(Failure::Problems)?);
     Ok(means(&spec, machines)?.desired(spec))
 }
 
@@ -106,7 +106,7 @@ fn require_ca(spec: &ClusterSpec) -> Result<(), Error> {
     let error = Error::new(format!("read the CA certificates from {}", path.display()))
         .hint(format!("`ca` in [{table}] must name a file with certificates in PEM format, without keys"))
         .exit(ExitStatus::Usage);
-    Err(match fs::read(path) {
+    Err(match crate::input::verbatim(path, crate::input::SETTINGS) {
         Ok(_) => error,
         Err(why) => error.cause(why),
     })

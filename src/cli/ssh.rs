@@ -2,7 +2,7 @@
 
 use std::{
     ffi::OsString,
-    fs::{self, DirBuilder},
+    fs::DirBuilder,
     io::{self, Write},
     os::unix::{fs::DirBuilderExt, process::CommandExt},
     path::PathBuf,
@@ -74,7 +74,7 @@ impl Ssh {
 fn pin(target: &SshTarget) -> io::Result<PathBuf> {
     let mut text: String = target.host_keys.iter().map(|key| format!("* {key}\n")).collect();
     for path in &target.known_hosts {
-        let known = fs::read(path).unwrap_or_default();
+        let known = crate::input::bytes(path, crate::input::GENERATED).unwrap_or_default();
         for line in String::from_utf8_lossy(&known).lines().filter(|line| line.trim_start().starts_with("@revoked")) {
             text += &format!("{line}\n");
         }

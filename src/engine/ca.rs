@@ -1,6 +1,6 @@
 //! The cluster's CA: written to the inventory, and used to check `admin.conf` files and backups.
 
-use std::{fs, path::Path};
+use std::path::Path;
 
 use zeroize::Zeroizing;
 
@@ -9,6 +9,7 @@ use crate::{
     api::{self, AdminConf},
     backup::Verified,
     error::{Error, ExitStatus},
+    input,
     inventory::{self, Count, Draft},
     model::{ca::CaDigest, name::NodeName, secret::Secret},
     pki, shell,
@@ -30,7 +31,7 @@ pub fn of_file(path: &Path) -> Result<Vec<CaDigest>, Failure> {
         return Ok(spec.ca);
     }
     // Zeroized, because a kubeconfig also contains a private key.
-    let text = Zeroizing::new(fs::read_to_string(path).map_err(|why| failed().cause(why))?);
+    let text = Zeroizing::new(input::text(path, input::GENERATED).map_err(|why| failed().cause(why))?);
     let found = match text.contains("-----BEGIN CERTIFICATE-----") {
         true => of_pem(&text),
         false => api::trusted_ca(&text).and_then(|pem| of_pem(&pem)),
@@ -178,6 +179,8 @@ pub fn check(verified: &Verified, trusted: &[CaDigest]) -> Result<(), Error> {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use base64::{Engine, prelude::BASE64_STANDARD};
 
     use super::*;

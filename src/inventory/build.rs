@@ -92,7 +92,13 @@ pub fn cluster(document: &Document<'_>, raw: raw::Inventory) -> Option<ClusterSp
         });
     }
     spec.components = raw.components.into_iter().map(|component| component.value).collect();
-    let folder = |given: raw::Manifests| Some(ManifestFolder { name: given.name?.value, path: given.path? });
+    let folder = |given: raw::Manifests| {
+        Some(ManifestFolder {
+            name: given.name?.value,
+            path: given.path?,
+            namespace: given.namespace.map(|it| it.value),
+        })
+    };
     spec.manifests = raw.manifests.into_iter().map(folder).collect::<Option<_>>()?;
     let raw::Overrides { cluster, kubelet, kube_proxy, containerd, audit_policy, admission } = raw.overrides;
     spec.overrides = Overrides { cluster, kubelet, kube_proxy, containerd, audit_policy, admission };

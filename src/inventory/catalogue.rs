@@ -227,13 +227,18 @@ mod tests {
 
     use super::*;
     use crate::inventory::{Places, manifests, parse};
+    use crate::model::{manifest::UserSet, release::Release};
+
+    fn read(component: Component) -> Result<Vec<UserSet>, Vec<crate::diag::Problems>> {
+        manifests::read(&[component], &[], Release::latest().kubernetes, &|_| panic!("components have no folders"))
+    }
 
     #[test]
     fn every_component_is_valid_and_lists_its_images() {
         assert!(!all().is_empty());
         for offer in all() {
             let component = offer.by_default();
-            let read = manifests::read(std::slice::from_ref(&component), &[]);
+            let read = read(component.clone());
             let sets = read.unwrap_or_else(|problems| panic!("{}", problems[0].render(false)));
             assert!(!sets[0].objects.is_empty(), "{}", offer.name);
             let yaml: String = component.files.iter().map(|(_, yaml)| yaml.as_str()).collect();
@@ -256,7 +261,7 @@ mod tests {
             |rule: &Json| powers.iter().any(|(what, may)| has(&rule["resources"], what) && has(&rule["verbs"], may));
         let mut found = Vec::new();
         for offer in all() {
-            let sets = manifests::read(&[offer.by_default()], &[]).unwrap();
+            let sets = read(offer.by_default()).unwrap();
             let objects = || sets[0].objects.iter().map(|manifest| &manifest.object);
             let is_granted = |binding: &Json| {
                 let role = objects().find(|role| {

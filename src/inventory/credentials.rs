@@ -11,6 +11,7 @@ use serde_json::Value;
 use x509_parser::pem::Pem;
 
 use crate::error::{Error, ExitStatus};
+use crate::input;
 use crate::model::{hex::sha256, secret::Secret};
 
 /// The key in the form that nodes use: key id and secret, one per line.
@@ -23,7 +24,7 @@ pub fn read(path: &Path) -> Result<Secret<String>, Error> {
             .hint("the file needs two lines: aws_access_key_id = … and aws_secret_access_key = …")
             .exit(ExitStatus::Usage)
     };
-    let text = Secret::new(fs::read_to_string(path).map_err(|why| failed().cause(why))?);
+    let text = Secret::new(input::text(path, input::SETTINGS).map_err(|why| failed().cause(why))?);
     key(text.expose()).ok_or_else(|| failed().cause("it contains no key"))
 }
 
@@ -38,7 +39,7 @@ pub fn digest(path: &Path) -> Option<String> {
 /// The file can't be read, or doesn't have all of them.
 pub fn logins(path: &Path, hosts: &BTreeSet<&str>) -> Result<Secret<String>, Error> {
     let failed = || Error::new(format!("read logins of registries from {}", path.display())).exit(ExitStatus::Usage);
-    let text = Secret::new(fs::read_to_string(path).map_err(|why| failed().cause(why))?);
+    let text = Secret::new(input::text(path, input::SETTINGS).map_err(|why| failed().cause(why))?);
     // The cause would quote a part of the file.
     let config: Value = serde_json::from_str(text.expose()).map_err(|_| failed().cause("it isn't JSON"))?;
     let mut lines = Secret::new(String::new());
@@ -61,7 +62,7 @@ pub fn login_digests(path: &Path, hosts: &BTreeSet<&str>) -> Option<BTreeMap<Str
 
 /// A file with CA certificates in PEM format; `None` if it has none, an incomplete one, or a key.
 pub fn certificates(path: &Path) -> Option<String> {
-    let text = fs::read_to_string(path).ok()?;
+    let text = input::verbatim(path, input::SETTINGS).ok()?;
     let valid = Pem::iter_from_buffer(text.as_bytes()).all(|pem| pem.is_ok_and(|pem| pem.parse_x509().is_ok()));
     (valid && text.contains("-----BEGIN CERTIFICATE-----") && !text.contains("PRIVATE KEY")).then_some(text)
 }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use super::{Count, NewNode, Places, Refusal, edit, file, parse_counting};
 use crate::error::{Error, ExitStatus};
+use crate::input::{self, Form};
 use crate::model::backup::Schedule;
 use crate::model::ca::CaDigest;
 use crate::model::cluster::ClusterSpec;
@@ -23,6 +24,8 @@ pub struct Draft {
     folder: PathBuf,
     original: String,
     text: String,
+    /// The file keeps its encoding and line ends.
+    form: Form,
 }
 
 impl Draft {
@@ -31,14 +34,14 @@ impl Draft {
     /// # Errors
     /// The file can't be read or isn't writable.
     pub fn open(path: &Path) -> Result<Self, Refusal> {
-        let original = file::read(path)?;
+        let (original, form) = file::read(path)?;
         let folder = path.parent().map(Path::to_path_buf).unwrap_or_default();
         // Edit the target of a symlink, not the link.
         let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
         if let Err((why, hint)) = can_replace(&path) {
             return Err(Refusal::Unreadable(failed(&path).cause(why).hint(hint).exit(ExitStatus::Usage)));
         }
-        Ok(Self { path, folder, text: original.clone(), original })
+        Ok(Self { path, folder, text: original.clone(), original, form })
     }
 
     /// The cluster that the text describes now.
@@ -146,7 +149,7 @@ impl Draft {
             return Ok(());
         }
         let write = |why: std::io::Error| failed(&self.path).cause(why);
-        let now = fs::read_to_string(&self.path).map_err(write)?;
+        let now = input::verbatim(&self.path, input::SETTINGS).map_err(|why| failed(&self.path).cause(why))?;
         if now != self.original {
             return Err(failed(&self.path)
                 .cause("the file was changed in the meantime and was not overwritten")
@@ -159,7 +162,7 @@ impl Draft {
             true => self.text.replace("\r\n", "\n").replace('\n', "\r\n"),
             false => self.text.clone(),
         };
-        draft.write_all(text.as_bytes()).map_err(write)?;
+        draft.write_all(&self.form.encode(&text)).map_err(write)?;
         let there = fs::metadata(&self.path).map_err(write)?;
         draft.as_file().set_permissions(there.permissions()).map_err(write)?;
         // Under sudo, keep the file's owner.

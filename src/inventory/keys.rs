@@ -113,6 +113,7 @@ pub const KEYS: &[Key] = &[
     key("authorization.ca", Rolling, "none", "file with the webhook's CA certificates, if the nodes don't trust them"),
     key("platform.manifests.name", Live, "", "name of a set of your own manifests"),
     key("platform.manifests.path", Live, "", "its YAML files: a folder or a file"),
+    key("platform.manifests.namespace", Live, "none", "namespace of its objects, like `kubectl apply -n`"),
     key("override.cluster", Rolling, "none", "merged into kubeadm's ClusterConfiguration"),
     key("override.kubelet", Rolling, "none", "merged into KubeletConfiguration"),
     key("override.kube-proxy", Rolling, "none", "merged into KubeProxyConfiguration"),

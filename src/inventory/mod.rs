@@ -77,10 +77,19 @@ pub enum Count {
 /// The file can't be read, or the inventory has errors.
 pub fn load(path: &Path, home: Option<&Path>, count: Count) -> Result<ClusterSpec, Refusal> {
     let name = path.display().to_string();
-    let text = file::read(path)?;
+    let (text, _) = file::read(path)?;
     let places =
         Places { folder: path.parent().map(Path::to_path_buf).unwrap_or_default(), home: home.map(Path::to_path_buf) };
     parse_counting(&name, &text, &places, count).map_err(|problems| Refusal::Invalid(Box::new(problems)))
+}
+
+/// Reads an inventory from a stream; `name` is its name in error messages. Paths in it are relative to the current folder.
+///
+/// # Errors
+/// The stream can't be read, or the inventory has errors.
+pub fn load_stream(name: &str, from: impl std::io::Read, home: Option<PathBuf>) -> Result<ClusterSpec, Refusal> {
+    let (text, _) = file::text(name, crate::input::stream(from, crate::input::SETTINGS))?;
+    parse(name, &text, &Places { home, ..Places::default() }).map_err(|problems| Refusal::Invalid(Box::new(problems)))
 }
 
 /// Reads an inventory from text; `name` is the file name in error messages.

@@ -24,7 +24,7 @@ use crate::model::image::{ImageRepository, ImageTag};
 use crate::model::jump::JumpHost;
 use crate::model::label::{LabelKey, LabelValue, Taint};
 use crate::model::mirror::{Mirror, RegistryName};
-use crate::model::name::{ClusterName, DnsName, Host, NodeName, SetName};
+use crate::model::name::{ClusterName, DnsName, Host, Namespace, NodeName, SetName};
 use crate::model::net::Cidr;
 use crate::model::oidc::{Issuer, NamePrefix, TokenText};
 use crate::model::package::{BaseUrl, KeyFingerprint, KeyUrl, PackageName, PackageVersion};
@@ -246,6 +246,7 @@ pub struct Overrides {
 #[derive(Debug)]
 pub struct Manifests {
     pub name: Option<At<SetName>>,
+    pub namespace: Option<At<Namespace>>,
     pub path: Option<PathBuf>,
 }
 

@@ -1,12 +1,12 @@
 //! Writes `cluster.kubernetes` after an upgrade.
 
-use std::fs;
 use std::path::Path;
 
 use toml_edit::DocumentMut;
 
 use super::Draft;
 use crate::error::{Error, ExitStatus};
+use crate::input;
 use crate::model::version::KubeVersion;
 
 /// Writes the version into the inventory. Returns whether anything had to be written.
@@ -31,7 +31,7 @@ pub fn set_version(path: &Path, version: KubeVersion) -> Result<bool, Error> {
 /// # Errors
 /// The file can't be read or written.
 pub fn pin_version(path: &Path, version: KubeVersion) -> Result<bool, Error> {
-    let text = fs::read_to_string(path).unwrap_or_default();
+    let text = input::text(path, input::SETTINGS).unwrap_or_default();
     let document = text.parse::<DocumentMut>().unwrap_or_default();
     let there = document.get("cluster").and_then(|cluster| cluster.get("kubernetes")).and_then(|item| item.as_str());
     match there.and_then(KubeVersion::minor_of) {
@@ -42,6 +42,7 @@ pub fn pin_version(path: &Path, version: KubeVersion) -> Result<bool, Error> {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
     use std::os::unix::fs::PermissionsExt;
 
     use super::*;

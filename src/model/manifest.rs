@@ -1,5 +1,6 @@
 //! Manifests in sets: one for each component of the platform, and one for each `[[platform.manifests]]` of the user.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::PathBuf;
@@ -10,7 +11,7 @@ use serde_json::{Value, json};
 use super::hex::sha256;
 use super::invalid::Invalid;
 use super::live::ObjectRef;
-use super::name::SetName;
+use super::name::{Namespace, SetName};
 use super::subset::Difference;
 
 /// Label of every object of a set: the set's name.
@@ -26,6 +27,9 @@ pub struct ManifestFolder {
     pub name: SetName,
     /// A folder or a file.
     pub path: PathBuf,
+    /// For its objects that name none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub namespace: Option<Namespace>,
 }
 
 /// The objects in a set's files. Users want it, the cluster itself doesn't need it.
@@ -76,19 +80,13 @@ impl Manifest {
         self.object["spec"]["ttlSecondsAfterFinished"].is_number()
             && records.values().any(|record| record.finished && lists(record))
     }
-
-    /// The group and kind that a CustomResourceDefinition adds, and whether its objects are in namespaces.
-    fn defines(&self) -> Option<(&str, &str, bool)> {
-        let text = |pointer: &str| self.object.pointer(pointer)?.as_str();
-        let (group, kind) = (text("/spec/group")?, text("/spec/names/kind")?);
-        (self.name.kind == "CustomResourceDefinition").then_some((group, kind, text("/spec/scope")? == "Namespaced"))
-    }
 }
 
-/// Whether objects of this kind are in namespaces. `None` if no CustomResourceDefinition among the manifests adds the kind.
-pub fn defined<'a>(name: &ObjectRef, manifests: impl IntoIterator<Item = &'a Manifest>) -> Option<bool> {
-    let mut defined = manifests.into_iter().filter_map(Manifest::defines);
-    defined.find_map(|(group, kind, inside)| (group == name.group() && kind == name.kind).then_some(inside))
+/// The group and kind that a CustomResourceDefinition adds, and whether its objects are in namespaces.
+pub fn defines(object: &Value) -> Option<((String, String), bool)> {
+    let spec = (object["kind"] == "CustomResourceDefinition").then(|| &object["spec"])?;
+    let (group, kind) = (spec["group"].as_str()?, spec["names"]["kind"].as_str()?);
+    Some(((group.to_owned(), kind.to_owned()), spec["scope"].as_str()? == "Namespaced"))
 }
 
 /// Checks whether an object has a namespace exactly if its kind needs one.
@@ -98,9 +96,9 @@ pub fn defined<'a>(name: &ObjectRef, manifests: impl IntoIterator<Item = &'a Man
 pub fn check_namespace(name: &ObjectRef, is_namespaced: bool) -> Result<(), Invalid> {
     match (is_namespaced, &name.namespace) {
         (true, None) => Err(Invalid::new(format!("{name} has no namespace"))
-            .hint("add one to its `metadata`, such as `namespace: default`")),
+            .hint("add one to its `metadata`, or set `namespace` for its entry in [[platform.manifests]]")),
         (false, Some(_)) => Err(Invalid::new(format!("objects of kind {} can't be in a namespace", name.kind))
-            .hint("remove `namespace` from its `metadata`")),
+            .hint("remove `namespace` from its `metadata`, and keep it in an entry without `namespace`")),
         _ => Ok(()),
     }
 }
@@ -120,9 +118,9 @@ fn mark(object: &mut Value, list: &str, key: &str, value: &str) {
 /// Short, because it only has to detect changes. It doesn't depend on the values in a Secret, since everyone who may describe
 /// the Secret sees its annotations.
 fn digest(object: &Value) -> String {
-    let mut object = object.clone();
+    let mut object = Cow::Borrowed(object);
     if object["kind"] == "Secret"
-        && let Some(data) = object.get_mut("data").and_then(Value::as_object_mut)
+        && let Some(data) = object.to_mut().get_mut("data").and_then(Value::as_object_mut)
     {
         data.values_mut().for_each(|value| *value = Value::Null);
     }
@@ -249,8 +247,7 @@ mod tests {
             let metadata = json!({"name": "t", "namespace": "shop"});
             manifest(json!({"apiVersion": format!("{group}/v1"), "kind": "Table", "metadata": metadata})).name
         };
-        assert_eq!(defined(&table("example.com"), [&definition]), Some(false));
-        assert_eq!(defined(&table("example.org"), [&definition]), None);
+        assert_eq!(defines(&definition.object), Some((("example.com".into(), "Table".into()), false)));
         assert!(check_namespace(&table("example.com"), false).unwrap_err().way_out().is_some());
         assert!(check_namespace(&table("example.com"), true).is_ok());
         assert!(check_namespace(&definition.name, true).is_err());

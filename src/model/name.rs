@@ -57,6 +57,17 @@ impl SetName {
     }
 }
 
+/// Name of a namespace: one DNS label.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Namespace(String);
+checked_text!(Namespace);
+
+impl Namespace {
+    fn check(text: &str) -> Result<(), Invalid> {
+        label("a namespace", text).map_err(|why| with_better(why, text, label))
+    }
+}
+
 /// A DNS name: a lower-case DNS-1123 subdomain with at most 253 characters, no trailing dot, and not an IP address.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DnsName(String);

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::{Playbook, builtin::FILES, merge};
-use crate::{diag::Problems, error::Error};
+use crate::{diag::Problems, error::Error, input};
 
 /// Files with the names that the user knows them by, in reading order.
 pub type Files = Vec<(String, String)>;
@@ -52,7 +52,8 @@ fn read(folder: &Path) -> Result<Files, Error> {
     for entry in std::fs::read_dir(folder).map_err(|why| attempt(folder).cause(why))? {
         let path = entry.map_err(|why| attempt(folder).cause(why))?.path();
         if path.extension().is_some_and(|extension| extension == "toml") {
-            let text = std::fs::read_to_string(&path).map_err(|why| attempt(&path).cause(why))?;
+            let text =
+                input::verbatim(&path, input::SETTINGS).map_err(|why| attempt(&path).hint(why.way_out()).cause(why))?;
             files.push((path.display().to_string(), text));
         }
     }

@@ -6,6 +6,7 @@ mod blocks;
 mod check;
 mod distribution;
 mod docs;
+mod files;
 mod help;
 mod history;
 mod imports;

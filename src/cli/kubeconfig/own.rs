@@ -2,7 +2,6 @@
 
 use std::{
     env, fs,
-    io::ErrorKind,
     path::{Path, PathBuf},
 };
 
@@ -16,6 +15,7 @@ use crate::{
     api::{AdminConf, MergeError, Merged, Way, merge},
     cli::Output,
     error::Error,
+    input,
     model::{
         cluster::ClusterSpec,
         name::{ClusterName, NodeName},
@@ -110,8 +110,8 @@ impl Own {
 
 /// The text of a kubeconfig, which may have private keys. A missing file is empty.
 fn read(path: &Path) -> Result<Zeroizing<String>, Error> {
-    match fs::read_to_string(path) {
-        Err(why) if why.kind() == ErrorKind::NotFound => Ok(Zeroizing::default()),
+    match input::text(path, input::GENERATED) {
+        Err(why) if why.is_missing() => Ok(Zeroizing::default()),
         text => text.map(Zeroizing::new).map_err(|why| Error::new(format!("read {}", path.display())).cause(why)),
     }
 }

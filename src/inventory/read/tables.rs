@@ -298,7 +298,11 @@ pub fn platform(mut table: Table<'_>, places: &Places) -> (Vec<At<Component>>, V
 fn manifests(mut table: Table<'_>, places: &Places) -> Manifests {
     table.need("name", "`name = \"shop\"`");
     table.need("path", "`path = \"manifests/shop\"`, a folder or a file");
-    let manifests = Manifests { name: table.parsed("name"), path: path(&mut table, "path", places) };
+    let manifests = Manifests {
+        name: table.parsed("name"),
+        path: path(&mut table, "path", places),
+        namespace: table.parsed("namespace"),
+    };
     table.finish(elsewhere);
     manifests
 }

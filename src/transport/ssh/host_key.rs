@@ -5,6 +5,7 @@ use std::time::SystemTime;
 
 use russh::keys::{Algorithm, Certificate, EcdsaCurve, HashAlg, PublicKey, PublicKeyOrCertificate};
 
+use crate::input;
 use crate::model::ssh::SshTarget;
 use crate::shell;
 use crate::transport::Cause;
@@ -32,9 +33,12 @@ impl Verifier {
         let host = target.known_as();
         let mut record = Record::of(&target.host_keys);
         for path in &target.known_hosts {
-            match tokio::fs::read(path).await {
+            let own = path.clone();
+            // As bytes, like ssh: an invalid one spoils only its line.
+            let bytes = tokio::task::spawn_blocking(move || input::bytes(&own, input::GENERATED)).await;
+            match bytes.unwrap_or_else(|error| Err(std::io::Error::other(error).into())) {
                 Ok(text) => record.read(&host, path, &text),
-                Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
+                Err(error) if error.is_missing() => {}
                 Err(error) => return Err(unusable(path, &error)),
             }
         }
@@ -150,6 +154,6 @@ fn keyscan(target: &SshTarget) -> String {
     format!("{jump}{scan}{}{}", rename.unwrap_or_default(), append.unwrap_or_default())
 }
 
-fn unusable(path: &Path, error: &std::io::Error) -> Cause {
+fn unusable(path: &Path, error: &dyn std::error::Error) -> Cause {
     Cause::KnownHosts { path: path.into(), message: error.to_string() }
 }

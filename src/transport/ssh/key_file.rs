@@ -4,8 +4,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use russh::keys::{self, Algorithm, Certificate, PrivateKey, PublicKey};
-use tokio::fs;
 use zeroize::Zeroizing;
+
+use crate::input;
 
 /// The content of a key file.
 pub(super) enum KeyFile {
@@ -19,7 +20,7 @@ pub(super) enum KeyFile {
 
 /// Reads a key file, or says why that's impossible.
 pub(super) async fn load(path: &Path) -> Result<KeyFile, String> {
-    let text = Zeroizing::new(fs::read_to_string(path).await.map_err(|error| error.to_string())?);
+    let text = Zeroizing::new(read(path).await?);
     if let Ok(certificate) = Certificate::from_openssh(&text) {
         return Ok(KeyFile::Certificate(certificate.into()));
     }
@@ -46,9 +47,15 @@ pub(super) async fn load(path: &Path) -> Result<KeyFile, String> {
     }
 }
 
+async fn read(path: &Path) -> Result<String, String> {
+    let path = path.to_owned();
+    let text = tokio::task::spawn_blocking(move || input::text(&path, input::SETTINGS)).await;
+    text.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
+}
+
 /// The certificate next to a private key, where ssh-keygen writes it.
 pub(super) async fn certificate(key: &Path) -> Option<Certificate> {
     let mut path = key.as_os_str().to_owned();
     path.push("-cert.pub");
-    Certificate::from_openssh(&fs::read_to_string(path).await.ok()?).ok()
+    Certificate::from_openssh(&read(path.as_ref()).await.ok()?).ok()
 }

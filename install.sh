@@ -2,7 +2,7 @@
 # Installs kbootstrap from a GitHub release, which has a copy of this script:
 #
 #   sh install.sh            the version of that release
-#   sh install.sh v0.1.0     another one
+#   sh install.sh v0.2.0     another one
 #
 # The program goes to ~/.local/bin, or to /usr/local/bin for root, and its man pages to share/man next to that folder.
 set -eu

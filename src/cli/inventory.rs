@@ -134,8 +134,12 @@ impl Inventory {
     /// # Errors
     /// The file can't be read, or has problems.
     pub fn spec_if_any(&self) -> Result<Option<ClusterSpec>, Failure> {
-        let is_missing = self.named().is_none() && matches!(*FOUND, Found::Nowhere);
-        if is_missing { Ok(None) } else { self.spec().map(Some) }
+        if self.is_missing() { Ok(None) } else { self.spec().map(Some) }
+    }
+
+    /// Whether no file was named or found.
+    pub fn is_missing(&self) -> bool {
+        self.named().is_none() && matches!(*FOUND, Found::Nowhere)
     }
 
     /// The file for changes.

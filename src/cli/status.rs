@@ -46,7 +46,7 @@ pub struct Status {
     machines: Machines,
 
     /// Also test DNS and connections across nodes, with temporary pods
-    #[arg(long)]
+    #[arg(long, alias = "prove")]
     test: bool,
 
     /// Update every few seconds, until Ctrl-C

@@ -24,7 +24,7 @@ use crate::{
         plan::{Extent, Notice, Owner, Plan},
     },
     node::etcd_takeover,
-    plan::{check, convert, layout},
+    plan::{check, convert, layout, newer},
 };
 
 /// How long to retry if the control planes answer but the cluster doesn't.
@@ -165,6 +165,7 @@ impl<'a> Change<'a> {
         if rules.quorum == Quorum::Majority {
             plan = self.desired.unless_keys_changed(plan, &survey, self.session.inventory, rules.may_change);
         }
+        let plan = newer::refusal(&survey.spec, &survey.observations).unwrap_or(plan);
         Ok(Planned { survey, plan: check::unless_unsafe(plan), rules })
     }
 

@@ -27,6 +27,7 @@ use crate::{
         drain::{NodePod, NodeVolume},
         event::{Event, Outcome, Stamped},
         facts::{Etcd, EtcdMember},
+        format::Record,
         live::Cluster,
         manifest::SetChange,
         name::NodeName,
@@ -141,6 +142,7 @@ struct World {
     observed: Vec<(Cluster, Plan)>,
     /// etcd's voters, as the nodes report them. Without any, these are the control planes.
     voters: &'static [&'static str],
+    format: Option<Record>,
     needs: Needs,
 }
 
@@ -148,6 +150,7 @@ struct World {
 struct States {
     left: RefCell<VecDeque<Cluster>>,
     voters: &'static [&'static str],
+    format: Option<Record>,
 }
 
 /// Makes the plans of a [`World`].
@@ -213,6 +216,7 @@ impl Backend for States {
             }
             let member = |name: &&str| EtcdMember { name: (*name).to_owned(), ..EtcdMember::default() };
             let mut seen = Seen::default();
+            seen.facts.kubernetes.format = self.format;
             seen.facts.kubernetes.etcd =
                 Some(Etcd { members: self.voters.iter().map(member).collect(), ..Etcd::default() });
             let seen = |name: &NodeName| (name.clone(), Observation::Seen(Box::new(seen.clone())));
@@ -257,12 +261,12 @@ impl Workflow for Plans {
 impl World {
     fn new(nodes: impl IntoIterator<Item = FakeNode>, observed: impl IntoIterator<Item = (Cluster, Plan)>) -> Self {
         let connector = Arc::new(FakeConnector::to(nodes));
-        Self { connector, observed: observed.into_iter().collect(), voters: &[], needs: Needs::Cluster }
+        Self { connector, observed: observed.into_iter().collect(), voters: &[], format: None, needs: Needs::Cluster }
     }
 
     async fn run(self, operator: &Recorder) -> Result<ExitStatus, String> {
         let (states, plans): (VecDeque<_>, VecDeque<_>) = self.observed.into_iter().unzip();
-        let backend = Rc::new(States { left: RefCell::new(states), voters: self.voters });
+        let backend = Rc::new(States { left: RefCell::new(states), voters: self.voters, format: self.format });
         let means = Means { playbook: playbook::builtin(), reach: Box::new(self.connector), backend };
         let mut plans = Plans { left: plans, needs: self.needs };
         let ended = operator.session(Path::new("prod.toml")).run(&means.desired(spec()), &mut plans).await;
@@ -300,6 +304,14 @@ async fn nothing_is_locked_when_nothing_changes() {
     let operator = Recorder::default();
     assert_eq!(world.run(&operator).await, Ok(ExitStatus::Done));
     assert_eq!(*operator.messages.borrow(), ["unchanged"]);
+}
+
+#[tokio::test]
+async fn cluster_of_a_newer_kbootstrap_is_not_even_locked() {
+    let format = Some(Record { format: 99, ..Record::own() });
+    let world = World { format, ..World::new([FakeNode::new("cp1")], [(live(), changes(&["cp1"]))]) };
+    let error = world.run(&Recorder::default()).await.unwrap_err();
+    assert!(error.contains("(format 99) manages this cluster"), "{error}");
 }
 
 #[tokio::test]

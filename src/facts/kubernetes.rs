@@ -8,6 +8,7 @@ use super::{
 use crate::model::{
     etcd::EtcdLayout,
     facts::{ClusterIdentity, Kubernetes},
+    format,
 };
 
 const IDENTITY: &str = "/var/lib/kbootstrap/cluster.toml";
@@ -21,7 +22,7 @@ const SHARED_PKI: [&str; 8] =
 const CNI_SUFFIXES: [&str; 3] = [".conf", ".conflist", ".json"];
 
 /// The small files that [`parse`] needs.
-pub const TEXTS: &[&str] = &[IDENTITY, CA];
+pub const TEXTS: &[&str] = &[IDENTITY, CA, format::PATH];
 
 /// Everything except what the components report themselves, see [`super::control_plane`].
 ///
@@ -31,6 +32,8 @@ pub fn parse(texts: &Texts, listing: &Listing) -> Result<Kubernetes, FactError> 
     let manifests = format!("{KUBERNETES}/manifests");
     Ok(Kubernetes {
         identity: texts.get(IDENTITY)?.map(identity).transpose()?,
+        // A damaged record is drift, which `up` repairs.
+        format: texts.get(format::PATH)?.and_then(|text| toml::from_str(text).ok()),
         configs: owned(listing.names(KUBERNETES).filter(|name| name.ends_with(".conf"))),
         // Like the kubelet, ignore names that start with a dot, such as unfinished files.
         manifests: owned(listing.names(&manifests).filter(|name| !name.starts_with('.'))),
@@ -125,6 +128,15 @@ mod tests {
     fn unfinished_etcd_conversion_is_detected() {
         let seen = listed(&["/etc/kubernetes/etcd.yaml.kbootstrap", "/var/lib/kbootstrap/etcd/member"]);
         assert!(seen.etcd_taken && seen.etcd_service && !seen.etcd_data);
+    }
+
+    #[test]
+    fn the_record_of_a_later_release_is_read() {
+        let read = |text: &str| parse(&Texts::of([(format::PATH, text)]), &Listing::default()).expect("read").format;
+        assert_eq!(read(&crate::render::identity::format()), Some(format::Record::own()));
+        let later = read("format = 9\nkbootstrap = \"1.2.3\"\nmore = true\n").expect("a record");
+        assert_eq!(later.to_string(), "kbootstrap 1.2.3 (format 9)");
+        assert_eq!(read("format = "), None);
     }
 
     #[test]

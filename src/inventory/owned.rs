@@ -6,7 +6,7 @@ mod list;
 
 use list::{Instead, OWNED};
 
-use crate::diag::toml::Table;
+use crate::diag::toml::{Table, Value};
 use crate::diag::{Problem, did_you_mean};
 
 /// Fields of kubeadm's `ClusterConfiguration`, v1beta3 and v1beta4. kubeadm ignores unknown fields with a warning that is easy
@@ -35,7 +35,10 @@ const CLUSTER_FIELDS: &[&str] = &[
 /// Checks the override table with this name.
 pub fn check(name: &str, table: &Table<'_>) {
     for owned in OWNED.iter().filter(|owned| owned.table == name) {
-        let Some((span, _)) = table.find(owned.path) else { continue };
+        let Some((span, value)) = table.find(owned.path) else { continue };
+        if is_default(owned.path, &value) {
+            continue;
+        }
         let problem = Problem::at(span, format!("`{}` can't be overridden", owned.path.join(".")));
         table.document().push(match owned.instead {
             Instead::Key(key) => problem.label("kbootstrap sets it").hint(format!("use `{key}`")),
@@ -48,6 +51,15 @@ pub fn check(name: &str, table: &Table<'_>) {
         extra_args(table, &["controllerManager", "extraArgs"]);
         extra_args(table, &["scheduler", "extraArgs"]);
         extra_args(table, &["etcd", "local", "extraArgs"]);
+    }
+}
+
+/// The first release let users set these keys. Their default values do no harm.
+fn is_default(path: &[&str], value: &Value<'_>) -> bool {
+    match path {
+        [.., "anonymous-auth"] => value.json().is_some_and(|value| value == "true"),
+        ["serverTLSBootstrap"] => value.json().is_some_and(|value| value == false),
+        _ => false,
     }
 }
 

@@ -84,6 +84,7 @@ impl NodePod {
             _ if self.ended => Fate::Leaves,
             // Pods of our own health check, whose namespace is being deleted.
             _ if self.namespace.starts_with(HEALTH_CHECK_NAMESPACE) => Fate::Leaves,
+            _ if self.namespace.starts_with(super::former::HEALTH_CHECK_NAMESPACE) => Fate::Leaves,
             None => Fate::Loses("it has no controller that would re-create it".to_owned()),
             Some(_) if !lost.is_empty() => Fate::Loses(lost.join(", ")),
             Some(_) => Fate::Leaves,

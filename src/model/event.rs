@@ -83,6 +83,22 @@ pub enum Event {
     },
 }
 
+impl Event {
+    /// The step that it's about.
+    pub fn step(&self) -> Option<&StepId> {
+        match self {
+            Self::Waiting { step, .. }
+            | Self::StepStarted { step, .. }
+            | Self::OpStarted { step, .. }
+            | Self::OpFinished { step, .. }
+            | Self::StepFinished { step, .. }
+            | Self::Remark { step, .. } => Some(step),
+            Self::Failed { failure, .. } => Some(&failure.step),
+            _ => None,
+        }
+    }
+}
+
 /// How a step, a chain or a run ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

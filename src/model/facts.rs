@@ -152,6 +152,8 @@ impl std::fmt::Display for Firewall {
 pub struct Kubernetes {
     /// `/var/lib/kbootstrap/cluster.toml`, if it exists.
     pub identity: Option<ClusterIdentity>,
+    /// Which kbootstrap manages the cluster; `None` on workers, and before version 0.2.0.
+    pub format: Option<super::format::Record>,
     /// Files that exist in `/etc/kubernetes`: `admin.conf`, `kubelet.conf`, `super-admin.conf`, …
     pub configs: Vec<String>,
     /// Files in `/etc/kubernetes/manifests`.

@@ -12,6 +12,8 @@ pub mod encryption;
 pub mod etcd;
 pub mod event;
 pub mod facts;
+pub mod format;
+pub mod former;
 pub mod hex;
 pub mod host_key;
 pub mod image;

@@ -55,9 +55,16 @@ impl Seen {
         matches!(self.files.get(path), Some(FileSeen::File { .. }))
     }
 
-    /// Whether a file has exactly this text.
+    /// Whether a file has this text, or the same with the comments of an earlier release.
     pub fn has_text(&self, path: &str, text: &str) -> bool {
         matches!(self.files.get(path), Some(FileSeen::File { sha256: digest, .. }) if *digest == sha256(text))
+            || self.former_text(path, text).is_some()
+    }
+
+    /// The text of a file, if it's this one with the comments of an earlier release.
+    pub fn former_text(&self, path: &str, text: &str) -> Option<String> {
+        let FileSeen::File { sha256: digest, .. } = self.files.get(path)? else { return None };
+        Some(super::former::text(text)).filter(|former| sha256(former) == *digest)
     }
 
     /// The text of a file; `None` if there is no such file, or its content wasn't read.

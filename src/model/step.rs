@@ -285,6 +285,8 @@ pub enum Assert {
     Cgroups,
     /// The kernel has the modules that Kubernetes and the pod network need.
     Kernel,
+    /// The host name is the node's name. Only in users' playbooks: the built-in one sets it.
+    Hostname,
     /// machine-id and MAC addresses are unique among all nodes.
     Identity,
     /// The clock differs by at most ten seconds from the operator's, and by at most two seconds from other nodes.

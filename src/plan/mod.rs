@@ -13,6 +13,7 @@ pub mod expiry;
 mod firewall;
 pub mod fixed;
 pub mod layout;
+pub mod newer;
 pub mod propose;
 pub mod recover;
 pub mod remove;

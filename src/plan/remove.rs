@@ -68,6 +68,15 @@ pub fn staying_steps(mut steps: Vec<Step>) -> Vec<Step> {
         }
         _ => false,
     });
+    // The steps that write the proxy's other files are gone, so these stay as they are.
+    for step in &mut steps {
+        let StepKind::Service(service) = &mut step.kind else { continue };
+        service
+            .watches
+            .iter_mut()
+            .filter(|watch| watch.path != endpoint::CONFIG_PATH)
+            .for_each(|watch| watch.wanted = None);
+    }
     steps
 }
 

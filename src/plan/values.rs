@@ -17,6 +17,7 @@ pub fn text(name: Name, spec: &ClusterSpec, node: &NodeSpec) -> Content {
         Name::ClusterIdentity => return Content::Late(LateFile::Identity),
         Name::AptProxy => return optional(render::proxy::apt(spec)),
         Name::ContainerdProxy => return optional(render::proxy::containerd(spec)),
+        Name::ClusterFormat => render::identity::format(),
         Name::ContainerdConfig => render::containerd::config(spec),
         Name::CriDockerdUnit => render::cri_dockerd::unit(spec),
         Name::CrictlConfig => render::crictl::config(spec, node),

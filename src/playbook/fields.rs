@@ -91,6 +91,11 @@ const ACTIONS: [(&str, Action); 19] = [
     ("manifests", Action::Manifests),
 ];
 
+/// Words of the first release. They work, but no message offers them.
+const FORMER_ASSERTS: [(&str, Assert); 2] =
+    [("foreign-state", Assert::OtherKubernetes), ("hostname", Assert::Hostname)];
+const FORMER_ACTIONS: [(&str, Action); 1] = [("proof", Action::HealthCheck)];
+
 const STATES: [(&str, ServiceState); 3] =
     [("running", ServiceState::Running), ("enabled", ServiceState::Enabled), ("masked", ServiceState::Masked)];
 
@@ -123,18 +128,31 @@ pub fn read(table: &mut Table<'_>, kind: &str, base: Option<&TemplateKind>) -> O
         "images" => images(table, base),
         "assert" => {
             let base = base.and_then(|base| if let TemplateKind::Assert(assert) = base { Some(*assert) } else { None });
-            let that = table.choice("that", &ASSERTS).map(|at| at.value).or(base);
+            let that = choice(table, "that", &ASSERTS, &FORMER_ASSERTS).or(base);
             needed(table, "that", that, "that = \"os\"").map(TemplateKind::Assert)
         }
         "probe" => probe(table, base),
         "script" => script(table, base),
         "action" => {
             let base = base.and_then(|base| if let TemplateKind::Action(action) = base { Some(*action) } else { None });
-            let action = table.choice("action", &ACTIONS).map(|at| at.value).or(base);
+            let action = choice(table, "action", &ACTIONS, &FORMER_ACTIONS).or(base);
             needed(table, "action", action, "action = \"kubeadm-join\"").map(TemplateKind::Action)
         }
         _ => None,
     }
+}
+
+/// One of today's words, or of the former ones.
+fn choice<T: Copy>(
+    table: &mut Table<'_>,
+    key: &'static str,
+    words: &[(&'static str, T)],
+    former: &[(&str, T)],
+) -> Option<T> {
+    let value = table.value(key)?;
+    let text = value.text()?.value;
+    let former = former.iter().find(|(word, _)| *word == text).map(|(_, meaning)| *meaning);
+    former.or_else(|| value.choice(words).map(|at| at.value))
 }
 
 /// Returns the value or reports that it's missing.

@@ -1,5 +1,7 @@
 //! Merges playbook files: later files add, change and skip steps of earlier ones.
 
+mod former;
+
 use super::{
     Chain, Playbook, Skipped, Stage, Template, When,
     fields::{KINDS, read},
@@ -67,6 +69,7 @@ impl File<'_, '_> {
         table.finish(|_| None);
         let (Some(id), Some(title)) = (id, title) else { return };
         let word = id.value.to_string();
+        former::free_stage(self.playbook, &word);
         if self.playbook.stages.iter().any(|stage| stage.id == word) {
             self.document.push(Problem::at(id.span, format!("stage `{word}` already exists")));
             return;
@@ -119,6 +122,7 @@ impl File<'_, '_> {
             return;
         }
         let step = StepId::new(id.value.as_str());
+        former::free_step(self.playbook, step.as_str());
         if let Some(known) = self.playbook.step(id.value.as_str()) {
             let problem = Problem::at(id.span, format!("step `{step}` already exists (in {})", known.file));
             self.document.push(problem.hint("change it with [[patch]], or choose another id"));
@@ -130,13 +134,17 @@ impl File<'_, '_> {
             let problem = Problem::at(word.span(), format!("this step would overwrite the settings of `{}`", other.id));
             self.document.push(problem.hint("use a `file` step for the settings, and a `script` step to apply them"));
         }
-        let other_stage =
-            |named: &&At<Id>| self.playbook.step(named.value.as_str()).is_some_and(|other| other.stage != stage);
+        let other_stage = |named: &&At<Id>| {
+            let named = former::neighbour_id(self.playbook, named.value.as_str());
+            self.playbook.step(named).is_some_and(|other| other.stage != stage)
+        };
         for named in [&place.0, &place.1].into_iter().flatten().filter(other_stage) {
             let problem = Problem::at(named.span.clone(), format!("`{}` is in another stage", named.value));
             self.document.push(problem.hint(format!("begin this step's id with `{}.`", named.value.stage())));
         }
-        let at = self.place(place, self.playbook.steps.len(), "step", Self::position);
+        let at = self.place(place, self.playbook.steps.len(), "step", |file, id| {
+            file.position(former::neighbour_id(file.playbook, id))
+        });
         let (Some(kind), Some(title)) = (fields, title) else { return };
         let template = Template {
             id: step,
@@ -202,7 +210,7 @@ impl File<'_, '_> {
 
     /// The position of a step that must exist.
     fn known(&self, id: &At<Id>) -> Option<usize> {
-        match self.position(id.value.as_str()) {
+        match self.position(former::step_id(self.playbook, id.value.as_str())) {
             Ok(at) => Some(at),
             Err(meant) => {
                 self.unknown("step", &id.value, id.span.clone(), meant);

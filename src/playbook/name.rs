@@ -63,6 +63,7 @@ names! {
     BackupPackages, "backup-packages", Packages, "The tool that encrypts scheduled backups; empty without a backup schedule.";
     BasePackages, "base-packages", Packages, "Tools that kubelet, kubeadm and kbootstrap need.";
     ClusterCa, "cluster-ca", Text, "The cluster's CA certificate; known once it is created.";
+    ClusterFormat, "cluster-format", Text, "The version of kbootstrap, and the number of the format that it stores.";
     ClusterIdentity, "cluster-identity", Text, "The cluster's identity, stored on every node; known once it is created.";
     ContainerdConfig, "containerd-config", Text, "containerd's config.toml, merged with [override.containerd].";
     ContainerdProxy, "containerd-proxy", Text, "The proxy for the systemd unit of containerd or Docker; no file without a proxy.";

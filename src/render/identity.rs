@@ -1,7 +1,7 @@
 //! The cluster's identity, which is stored on every node and in the cluster.
 
 use super::HEADER;
-use crate::model::facts::ClusterIdentity;
+use crate::model::{facts::ClusterIdentity, format::Record};
 
 /// The file's path on a node.
 pub const PATH: &str = "/var/lib/kbootstrap/cluster.toml";
@@ -12,6 +12,14 @@ pub const PATH: &str = "/var/lib/kbootstrap/cluster.toml";
 /// Never: an identity consists of three strings.
 pub fn text(identity: &ClusterIdentity) -> String {
     format!("{HEADER}{}", toml::to_string(identity).expect("strings are TOML"))
+}
+
+/// The text of `format.toml`.
+///
+/// # Panics
+/// Never: it consists of a number and a string.
+pub fn format() -> String {
+    format!("{HEADER}{}", toml::to_string(&Record::own()).expect("it's TOML"))
 }
 
 #[cfg(test)]

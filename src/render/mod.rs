@@ -33,7 +33,7 @@ mod authentication;
 mod authorization;
 mod merge;
 #[cfg(test)]
-mod sample;
+pub(crate) mod sample;
 
 pub use yaml::{document, documents};
 

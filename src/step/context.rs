@@ -59,6 +59,12 @@ impl<'a> Context<'a> {
         self.node.name == *self.leader
     }
 
+    /// What a file will have after the run. It keeps the comments of an earlier release if nothing else differs.
+    pub fn text_at(&self, path: &str, content: &'a Content) -> Option<String> {
+        let text = self.text(content)?;
+        Some(self.seen.former_text(path, &text).unwrap_or(text))
+    }
+
     /// The content of a file, if it's known when planning.
     pub fn text(&self, content: &'a Content) -> Option<String> {
         match content {

@@ -27,7 +27,7 @@ pub fn judge(file: &File, context: &Context<'_>) -> Verdict {
     if file.content == Content::Absent {
         return removed(&file.path, there);
     }
-    let wanted = context.text(&file.content);
+    let wanted = context.text_at(&file.path, &file.content);
     let (user, group) = file.owner.split_once(':').unwrap_or((&file.owner, &file.owner));
     let diff = match there {
         FileSeen::Absent => created(file, wanted.as_deref()),

@@ -8,13 +8,22 @@ use crate::{
 
 /// Renames machines that belong to no cluster. In a cluster, certificates and etcd members have the old name.
 pub fn judge(context: &Context<'_>) -> Verdict {
+    compare(context, !context.seen.facts.kubernetes.has_anything())
+}
+
+/// Refuses another host name instead of changing it.
+pub fn check(context: &Context<'_>) -> Verdict {
+    compare(context, false)
+}
+
+fn compare(context: &Context<'_>, may_rename: bool) -> Verdict {
     let (there, wanted) = (&context.seen.facts.identity.hostname, &context.node.name);
     if there == wanted.as_str() {
         return Verdict::Satisfied;
     }
     let reason = format!("the host name is {there:?}, but the inventory says {wanted}");
     let command = format!("`hostnamectl set-hostname {wanted}`");
-    if context.seen.facts.kubernetes.has_anything() {
+    if !may_rename {
         return op::refused(
             reason,
             format!("run {command} on the machine, or change the node's name in the inventory"),
@@ -57,6 +66,7 @@ mod tests {
         assert!(matches!(world("cp1", "cp2").judge("cp1", judge), Verdict::Satisfied));
         let diff = |cp1, cp2| change(world(cp1, cp2).judge("cp1", judge)).diff;
         assert_eq!(diff("ubuntu", "ubuntu"), ["~ host name: ubuntu -> cp1"]);
+        assert!(reason(world("ubuntu", "cp2").judge("cp1", check)).starts_with("the host name is"));
         assert_eq!(diff("cp2", "cp2"), ["~ host name: cp2 -> cp1"], "a clone of cp2");
         assert_eq!(diff("a\nb", "cp2"), ["~ host name: a\\nb -> cp1"]);
     }

@@ -24,6 +24,8 @@ pub mod swap;
 pub mod sysctls;
 #[cfg(test)]
 pub mod testing;
+#[cfg(test)]
+mod tests;
 pub mod time;
 pub mod write;
 

@@ -158,7 +158,7 @@ fn own_file(service: &Service) -> String {
 /// A line of the stamp, as printed by `kb_digest` in the script; `None` if the content is only known during the run.
 fn line(watch: &Watch, context: &Context<'_>) -> Option<String> {
     let sum = match (&watch.wanted, context.seen.files.get(&watch.path)) {
-        (Some(content), _) => sha256(context.text(content)?.as_bytes()),
+        (Some(content), _) => sha256(context.text_at(&watch.path, content)?.as_bytes()),
         (None, Some(FileSeen::File { sha256, .. })) => sha256.clone(),
         (None, _) => "absent".to_owned(),
     };

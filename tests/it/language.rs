@@ -110,7 +110,9 @@ fn users_read_plain_english() {
     }
     let mut code = Vec::new();
     files(&root.join("src"), &["rs"], &mut code);
-    for path in code.iter().filter(|path| !path.to_string_lossy().contains("test")) {
+    // `former.rs` has the wording of earlier releases.
+    let is_read = |path: &&PathBuf| !path.to_string_lossy().contains("test") && !path.ends_with("model/former.rs");
+    for path in code.iter().filter(is_read) {
         let text = fs::read_to_string(path).expect("code");
         let text = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
         literals(text).iter().for_each(|literal| check(path, literal));

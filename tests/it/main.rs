@@ -22,6 +22,7 @@ mod playbook;
 mod recorder;
 mod recording;
 mod reference;
+mod releases;
 mod shell;
 mod ssh;
 mod unreachable;

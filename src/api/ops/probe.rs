@@ -17,6 +17,7 @@ use super::session::Session;
 use crate::api::partial::Pod;
 use crate::api::{FIELD_MANAGER, KubeError, view};
 use crate::model::drain::HEALTH_CHECK_NAMESPACE;
+use crate::model::former;
 use crate::model::live::ObjectRef;
 use crate::model::name::NodeName;
 
@@ -119,7 +120,11 @@ fn failures(pod: &Pod) -> Vec<String> {
 async fn remove(client: Client) -> Result<(), KubeError> {
     let api: Api<Namespace> = Api::all(client);
     let failed = |error| KubeError::new("remove probe pods", error);
-    for namespace in api.list_metadata(&ListParams::default().labels(MARK)).await.map_err(failed)? {
+    let mut namespaces = Vec::new();
+    for label in [MARK, former::HEALTH_CHECK_LABEL] {
+        namespaces.extend(api.list_metadata(&ListParams::default().labels(label)).await.map_err(failed)?);
+    }
+    for namespace in namespaces {
         let name = namespace.metadata.name.unwrap_or_default();
         match api.delete(&name, &DeleteParams::background()).await.map_err(failed) {
             Err(error) if !error.is_not_found() && !error.is_conflict() => return Err(error),

@@ -15,6 +15,8 @@ use crate::{
 };
 
 /// List the backups on the control planes, or in a folder on this machine, newest first
+///
+/// If there is no inventory, it lists the current folder.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: kbootstrap backup ls /srv/backups")]
 #[command(mut_arg("inventory", |place| place.value_name("INVENTORY|FOLDER").help("Inventory, or a folder with backups")))]
@@ -25,8 +27,10 @@ pub struct Ls {
 
 impl Ls {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
-        let (mut rows, ended) = match self.machines.inventory.is_dir() {
-            true => (in_folder(&self.machines.inventory)?, ExitStatus::Done),
+        let inventory = &self.machines.inventory;
+        let place: &Path = if inventory.is_missing() { Path::new(".") } else { inventory };
+        let (mut rows, ended) = match place.is_dir() {
+            true => (in_folder(place)?, ExitStatus::Done),
             false => self.on_nodes(output).await?,
         };
         rows.sort_by(|a, b| (b.at, &b.path, &a.node).cmp(&(a.at, &a.path, &b.node)));

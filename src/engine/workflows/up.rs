@@ -31,6 +31,9 @@ pub async fn run(session: &Session<'_>, desired: &Desired) -> Result<(ExitStatus
 /// Observes once, and returns what `up` would do.
 pub async fn preview(desired: &Desired, inventory: &Path) -> Plan {
     let survey = desired.observe(Connections::new(), Keep::ControlPlanes).await;
+    if let Some(refusal) = plan::newer::refusal(&survey.spec, &survey.observations) {
+        return refusal;
+    }
     let plan = build(desired, &survey, inventory).await;
     let plan = plan::expiry::renewal(&desired.input(&survey), &plan).unwrap_or(plan);
     plan::check::unless_unsafe(desired.unless_keys_changed(plan, &survey, inventory, MayChange::Nothing))

@@ -29,6 +29,7 @@ pub fn judge(assert: Assert, context: &Context<'_>) -> Verdict {
         Assert::Systemd => machine::systemd(context),
         Assert::Cgroups => machine::cgroups(context),
         Assert::Kernel => machine::kernel(context),
+        Assert::Hostname => super::hostname::check(context),
         Assert::Identity => identity::unique(context),
         Assert::Clock => clock::offset(context),
         Assert::Memory => machine::memory(context),

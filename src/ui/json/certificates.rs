@@ -25,6 +25,8 @@ struct Certificate<'a> {
     issuer: &'a str,
     serial: &'a str,
     ca: bool,
+    /// The former name of `ca`.
+    authority: bool,
     days: Option<i64>,
     not_after: Option<String>,
     expired: bool,
@@ -40,6 +42,7 @@ pub fn certificates<'a>(rows: &'a [CertificateRow], unknown: &'a BTreeMap<String
         issuer: &row.issuer,
         serial: &row.serial,
         ca: row.ca,
+        authority: row.ca,
         days: row.days,
         not_after: row.until.and_then(|until| until.format(&Rfc3339).ok()),
         expired: row.expired,

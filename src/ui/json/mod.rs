@@ -27,7 +27,7 @@ pub use status::status;
 
 use serde::Serialize;
 
-use crate::model::event::Stamped;
+use crate::model::{event::Stamped, former};
 
 /// One event (`kbootstrap.event/v1`).
 #[derive(Serialize)]
@@ -35,9 +35,41 @@ pub struct EventLine<'a> {
     schema: &'static str,
     #[serde(flatten)]
     event: &'a Stamped,
+    /// The id of its step in the first release, if that was another one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    former_step: Option<&'static str>,
 }
 
 /// Adds the schema to an event.
 pub fn event(event: &Stamped) -> EventLine<'_> {
-    EventLine { schema: "kbootstrap.event/v1", event }
+    let former_step = event.event.step().and_then(|step| former::step(step.as_str()));
+    EventLine { schema: "kbootstrap.event/v1", event, former_step }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::{
+        model::{
+            event::Event,
+            plan::{Chain, Item, Owner, Plan},
+            step::StepId,
+        },
+        step::op,
+    };
+
+    #[test]
+    fn renamed_steps_and_ops_also_have_their_former_names() {
+        let (owner, step) = (Owner::Cluster, StepId::new("remove.preflight"));
+        let started = Stamped { at: 0.0, event: Event::StepStarted { owner: owner.clone(), step: step.clone() } };
+        assert_eq!(json!(event(&started))["former_step"], "remove.guard");
+        let verdict = op::change(Vec::new(), vec![op::node("ca.stage", "stage", String::new(), 1)]);
+        let items = vec![Item::new(step, "", verdict)];
+        let shown = json!(plan(&Plan { chains: vec![Chain { owner, items }], ..Plan::default() }));
+        let step = &shown["chains"][0]["steps"][0];
+        assert_eq!([&step["step"], &step["former_step"]], ["remove.preflight", "remove.guard"]);
+        assert_eq!(step["ops"][0]["former_kind"], "authorities.stage");
+    }
 }

@@ -2,7 +2,10 @@
 
 use serde::Serialize;
 
-use crate::model::plan::{self, Gate, Notice, Owner, Refusal, Verdict};
+use crate::model::{
+    former, op,
+    plan::{self, Gate, Notice, Owner, Refusal, Verdict},
+};
 
 /// A whole plan.
 #[derive(Serialize)]
@@ -23,6 +26,9 @@ struct Chain<'a> {
 #[derive(Serialize)]
 struct Step<'a> {
     step: &'a str,
+    /// Its id in the first release, if that was another one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    former_step: Option<&'static str>,
     title: &'a str,
     /// `satisfied`, `change`, `probe`, `refused`, `unknown`.
     verdict: &'static str,
@@ -43,6 +49,8 @@ struct Step<'a> {
 #[derive(Serialize)]
 struct Op<'a> {
     kind: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    former_kind: Option<&'static str>,
     what: &'a str,
     digest: String,
 }
@@ -58,13 +66,18 @@ pub fn plan(plan: &plan::Plan) -> Plan<'_> {
     Plan { schema: "kbootstrap.plan/v1", digest: plan.digest(), changes, chains, notices: &plan.notices }
 }
 
+fn op(op: &op::Op) -> Op<'_> {
+    Op { kind: op.kind, former_kind: former::op(op.kind), what: &op.what, digest: op.digest() }
+}
+
 fn step(item: &plan::Item) -> Step<'_> {
     let mut step = Step {
         step: item.step.as_str(),
+        former_step: former::step(item.step.as_str()),
         title: &item.title,
         verdict: "satisfied",
         diff: &[],
-        ops: item.verdict.ops().iter().map(|op| Op { kind: op.kind, what: &op.what, digest: op.digest() }).collect(),
+        ops: item.verdict.ops().iter().map(op).collect(),
         disrupts: None,
         refusal: None,
         unknown: None,

@@ -7,6 +7,7 @@ use crate::{
     engine::run::account::{Account, ChainAccount, Span},
     model::{
         event::{Failure, Outcome},
+        former,
         plan::{Gate, Owner},
     },
 };
@@ -62,6 +63,9 @@ struct Chain<'a> {
 struct Step<'a> {
     owner: &'a Owner,
     step: &'a str,
+    /// Its id in the first release, if that was another one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    former_step: Option<&'static str>,
     /// Seconds since the run started.
     from: f64,
     to: f64,
@@ -85,6 +89,7 @@ fn step(span: &Span) -> Step<'_> {
     Step {
         owner: &span.owner,
         step: span.step.as_str(),
+        former_step: former::step(span.step.as_str()),
         from: span.from,
         to: span.to,
         waited_for: span.waited.as_ref().map(|(gate, _)| gate),

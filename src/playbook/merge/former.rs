@@ -1,0 +1,73 @@
+//! Keeps playbooks working that were written for earlier releases.
+
+use crate::{
+    model::{former, step::StepId},
+    playbook::{FILES, Playbook},
+};
+
+/// Built-in stages and steps that the first release didn't have. Users may have chosen the same ids.
+const LATER: &[&str] = &[
+    "cluster.health-check",
+    "endpoint.format",
+    "firewall",
+    "firewall.script",
+    "firewall.service",
+    "firewall.unit",
+    "kubernetes.control-plane",
+    "kubernetes.images",
+    "os.hostname",
+    "os.pod-routes",
+    "packages.proxy",
+    "platform",
+    "platform.manifests",
+    "preflight.apparmor",
+    "preflight.apt",
+    "preflight.cgroups",
+    "preflight.connections",
+    "preflight.dns",
+    "preflight.kernel",
+    "preflight.mtu",
+    "preflight.networks",
+    "preflight.other-kubernetes",
+    "runtime.cri-dockerd",
+    "runtime.cri-dockerd-own",
+    "runtime.cri-dockerd-program",
+    "runtime.cri-dockerd-unit",
+    "runtime.docker",
+    "runtime.docker-config",
+    "runtime.docker-proxy",
+    "runtime.mirrors",
+    "runtime.proxy",
+];
+
+/// Today's id of the step that a playbook names.
+pub fn step_id<'a>(playbook: &Playbook, id: &'a str) -> &'a str {
+    former::renamed_step(id).filter(|_| playbook.step(id).is_none()).unwrap_or(id)
+}
+
+/// The same for `before` and `after`. The host name is set in another stage now, so the check in its place stands in.
+pub fn neighbour_id<'a>(playbook: &Playbook, id: &'a str) -> &'a str {
+    match step_id(playbook, id) {
+        "os.hostname" if id == "preflight.hostname" => "preflight.cgroups",
+        now => now,
+    }
+}
+
+/// Renames a later built-in stage, if the user defines one with its id.
+pub fn free_stage(playbook: &mut Playbook, id: &str) {
+    let new = format!("built-in-{id}");
+    if !LATER.contains(&id) || playbook.stages.iter().any(|stage| stage.id == new) {
+        return;
+    }
+    let stages = playbook.stages.iter_mut().map(|stage| &mut stage.id);
+    let of_steps = playbook.steps.iter_mut().map(|step| &mut step.stage);
+    stages.chain(of_steps).filter(|stage| *stage == id).for_each(|stage| stage.clone_from(&new));
+}
+
+/// Renames a later built-in step, if the user defines one with its id.
+pub fn free_step(playbook: &mut Playbook, id: &str) {
+    let built_in = playbook.steps.iter_mut().filter(|step| FILES.iter().any(|(name, _)| *name == step.file));
+    for step in built_in.filter(|step| step.id.as_str() == id && LATER.contains(&id)) {
+        step.id = StepId::new(id.replacen('.', ".built-in-", 1));
+    }
+}

@@ -14,6 +14,7 @@ mod firewall;
 pub mod fixed;
 pub mod layout;
 pub mod newer;
+pub mod pending;
 pub mod propose;
 pub mod recover;
 pub mod remove;

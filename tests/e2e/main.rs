@@ -34,6 +34,7 @@ mod outages;
 mod platform;
 mod proxy;
 mod refusals;
+mod releases;
 mod resolvers;
 mod restore;
 mod rotate_ca;

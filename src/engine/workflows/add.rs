@@ -9,8 +9,7 @@ use crate::{
         name::NodeName,
         node::NodeSpec,
         observe::Observation,
-        plan::{Item, Notice, Plan},
-        step::{Action, Step, StepKind},
+        plan::{Notice, Plan},
     },
     plan::{self, Move, Scope},
 };
@@ -55,18 +54,8 @@ impl Workflow for Add<'_> {
             }
         }
         let mut plan = plan::build(&desired.input(survey));
-        // Nodes outside the scope wouldn't pull its images first.
-        let changes_network = |item: &Item| {
-            let is_network = |step: &Step| step.id == item.step && step.kind == StepKind::Action(Action::Network);
-            item.verdict.is_change() && desired.cluster_steps.iter().any(is_network)
-        };
-        if desired.spec.nodes.iter().any(|node| !survey.observations.contains_key(&node.name))
-            && plan.items().any(|(_, item)| changes_network(item))
-        {
-            return Err(Error::new("add a node")
-                .cause("the pod network has changes pending, which concern all nodes")
-                .hint("make them first: kbootstrap up")
-                .into());
+        if let Some(refusal) = plan::pending::before_join(&desired.input(survey), &plan, self.names) {
+            return Ok(refusal);
         }
         plan.notices.extend(self.new.iter().map(|node| Notice {
             node: Some(node.name.clone()),

@@ -1,6 +1,6 @@
 //! `node remove`: removes a node from a running cluster, and then from its inventory.
 
-use std::path::Path;
+use std::{collections::BTreeMap, path::Path};
 
 use crate::{
     diag::suggestion,
@@ -15,6 +15,7 @@ use crate::{
         live::{Cluster, Live},
         name::NodeName,
         plan::Plan,
+        step::Step,
     },
     plan::{
         self, Move, Scope, layout,
@@ -79,6 +80,9 @@ impl Workflow for ForGood {
 pub(super) struct Removal {
     /// The cluster without the node.
     after: ClusterSpec,
+    /// The steps that the removal can change. The others are only observed.
+    steps: BTreeMap<NodeName, Vec<Step>>,
+    cluster_steps: Vec<Step>,
     node: NodeSpec,
     terms: Terms,
 }
@@ -106,14 +110,18 @@ impl Removal {
             spec.nodes.push(node.clone());
         }
         let mut desired = means.desired(spec);
-        for (name, steps) in means.desired(after.clone()).steps {
-            desired.steps.insert(name, remove::staying_steps(steps));
+        let mut steps = BTreeMap::from([(node.name.clone(), remove::leaving_steps(&after, terms.purge))]);
+        desired.steps.clone_from(&steps);
+        for (name, all) in means.desired(after.clone()).steps {
+            let staying = remove::staying_steps(all.clone());
+            // Pending changes don't matter if the machine is dead.
+            desired.steps.insert(name.clone(), if terms.dead { staying.clone() } else { all });
+            steps.insert(name, staying);
         }
-        desired.steps.insert(node.name.clone(), remove::leaving_steps(&after, terms.purge));
-        desired.cluster_steps.retain(remove::can_fail);
+        let cluster_steps = desired.cluster_steps.iter().filter(|step| remove::can_fail(step)).cloned().collect();
         desired.scope = Scope::around(&after, &[&node], Move::Leave);
         desired.leaving = Some(node.name.clone());
-        Ok((desired, Self { after, node, terms }))
+        Ok((desired, Self { after, steps, cluster_steps, node, terms }))
     }
 
     /// Plans the removal.
@@ -121,6 +129,12 @@ impl Removal {
     /// # Errors
     /// The node's pods or volumes can't be listed.
     pub async fn plan(&self, desired: &Desired, survey: &Survey) -> Result<Plan, Error> {
+        let whole = desired.input(survey);
+        if !self.terms.dead
+            && let Some(refusal) = plan::pending::before_removal(&whole, &plan::build(&whole), &self.node)
+        {
+            return Ok(refusal);
+        }
         let pods = self.pods(desired, survey).await?;
         let volumes = desired.volumes(survey, &self.node.name).await;
         let volumes =
@@ -130,7 +144,7 @@ impl Removal {
         if self.terms.replaced && survey.spec.etcd == EtcdLayout::Service && after.witness.is_none() {
             after.witness = layout::present(&after, survey.cluster.live(), &survey.observations);
         }
-        let input = plan::Input { spec: &after, ..desired.input(survey) };
+        let input = plan::Input { spec: &after, steps: &self.steps, cluster_steps: &self.cluster_steps, ..whole };
         let leaving =
             Leaving { input: &input, node: &self.node, pods: pods.as_deref(), volumes: &volumes, terms: &self.terms };
         Ok(remove::remove(&leaving))

@@ -142,6 +142,9 @@ impl Order<'_> {
     /// Only one control plane at a time is promoted or disrupted. The witness joins or leaves after them. Workers'
     /// kubelets change last: if kubelet doesn't start with a setting, the run ends on the first control plane.
     ///
+    /// Workers restart their services one at a time too, after the running control planes. Not after those that join: these
+    /// may wait for the pod network, which waits until workers have its images.
+    ///
     /// New settings reach the cluster's configuration only after the running control planes work with them. Otherwise,
     /// later joins and upgrades would use settings that don't work.
     ///
@@ -169,18 +172,37 @@ impl Order<'_> {
         for item in items(plan).filter(|item| self.changes(item, &[Action::ClusterConfig])) {
             item.waits.extend(works.clone());
         }
+        let restarts = |item: &Item| disrupts(item) && matches!(self.kinds.get(&item.step), Some(StepKind::Service(_)));
+        // A worker that isn't Ready has nothing to lose, and its failure must not stop the others.
+        let is_ready = |name| input.cluster.live().and_then(|live| live.nodes.get(name)).is_some_and(|node| node.ready);
+        for node in spec.workers().filter(|node| is_ready(&node.name)) {
+            let items = self.before_kubelet(items_of(&mut plan.chains, &node.name));
+            if !items.iter().any(|item| self.changes(item, &[Action::EtcdMember])) {
+                turns.add(items, restarts, Gate::Turn(node.name.clone()));
+            }
+        }
+        let mut done = works;
         for node in joining {
             turns.add(items_of(&mut plan.chains, &node.name), needs_turn, Gate::Turn(node.name.clone()));
+            done = turns.end();
         }
-        let done = turns.end();
         for node in spec.workers() {
             let items = items_of(&mut plan.chains, &node.name);
             let kubelets = items.iter_mut().filter(|item| self.changes(item, &[Action::KubeletConfig]));
             kubelets.for_each(|item| item.waits.extend(done.clone()));
-            if !first.contains(&node) {
-                turns.add(items, is_member, Gate::Turn(node.name.clone()));
+            if let Some(member) = items.iter().rposition(|item| item.verdict.is_change() && is_member(item))
+                && !first.contains(&node)
+            {
+                let needs_turn = |item: &Item| is_member(item) || !self.forming && restarts(item);
+                turns.add(&mut items[..=member], needs_turn, Gate::Turn(node.name.clone()));
             }
         }
+    }
+
+    /// A worker's items before its kubelet's configuration, which waits for all control planes.
+    fn before_kubelet<'i>(&self, items: &'i mut [Item]) -> &'i mut [Item] {
+        let end = items.iter().position(|item| self.is(item, &[Action::KubeletConfig])).unwrap_or(items.len());
+        &mut items[..end]
     }
 
     fn leads(&self, chain: &Chain) -> bool {

@@ -285,3 +285,50 @@ fn expired_key_blocks_only_packages() {
     let notices: Vec<_> = other.notices.iter().filter(|notice| notice.text.contains("expired on 2026-12-29")).collect();
     assert_eq!((notices.len(), notices[0].node.as_ref()), (1, None), "one for all nodes");
 }
+
+/// Also while a control plane joins and the pod network changes, which must not make them wait for each other.
+#[test]
+fn workers_restart_services_one_at_a_time() {
+    use crate::model::{live::LiveNode, node::Role, observe::UnitSeen};
+    let (mut spec, playbook) = (step::testing::spec(), playbook::builtin());
+    for number in 2..=4 {
+        let (name, address) = (format!("w{number}"), format!("10.0.0.2{number}"));
+        spec.nodes.push(NodeSpec::new(name.parse().unwrap(), address.parse().unwrap(), Role::Worker));
+    }
+    let mut live = Live { kubelet_config: Some(serde_json::json!({})), ..Live::default() };
+    let (mut steps, mut observations) = (BTreeMap::new(), BTreeMap::new());
+    for node in &spec.nodes {
+        let (mut seen, joins) = (Seen::default(), node.name.as_str() == "cp3");
+        let mut own = expand::node_steps(&playbook, &spec, node);
+        own.retain(|step| match step.id.as_str() {
+            "runtime.service" | "endpoint.service" | "kubernetes.images" => true,
+            "kubernetes.join" | "kubernetes.control-plane" => joins,
+            _ => false,
+        });
+        if !joins {
+            seen.facts.kubernetes.configs = vec!["kubelet.conf".into()];
+            for unit in ["containerd.service", "kube-endpoint.service"] {
+                seen.units.insert(unit.into(), UnitSeen { active: "active".into(), ..UnitSeen::default() });
+            }
+            live.nodes.insert(node.name.clone(), LiveNode { ready: node.name.as_str() != "w3", ..LiveNode::default() });
+        }
+        steps.insert(node.name.clone(), own);
+        observations.insert(node.name.clone(), Observation::Seen(Box::new(seen)));
+    }
+    let plan = build(&Input {
+        spec: &spec,
+        steps: &steps,
+        cluster_steps: &expand::cluster_steps(&playbook, &spec),
+        observations: &observations,
+        cluster: &Cluster::Live(Box::new(live)),
+    });
+    let order = plan.items().flat_map(|(owner, item)| {
+        let turns = item.waits.iter().filter_map(|gate| if let Gate::Turn(node) = gate { Some(node) } else { None });
+        turns.filter(move |_| *owner != Owner::Cluster).map(move |node| format!("{owner} after {node}"))
+    });
+    assert_eq!(
+        order.collect::<Vec<_>>(),
+        ["cp2 after cp1", "cp3 after w4", "w1 after cp2", "w2 after w1", "w4 after w2"]
+    );
+    assert!(plan.items().any(|(_, item)| item.waits.contains(&Gate::Prepared)));
+}

@@ -269,3 +269,27 @@ fn second_removal_changes_nothing() {
         assert!(changes(&plan).is_empty(), "dead: {dead}, {:?}", changes(&plan));
     }
 }
+
+/// A removal doesn't write the proxy's unit. If it waited for the wanted one, it would never be done.
+#[test]
+fn proxy_with_another_unit_is_as_a_removal_wants_it() {
+    use crate::{
+        model::{hex::sha256, observe::UnitSeen},
+        step::{service, testing},
+    };
+    let mut world = testing::World::live("w1");
+    let node = world.spec.nodes[3].clone();
+    let steps = staying_steps(expand::node_steps(&playbook::builtin(), &world.spec, &node));
+    let proxy = steps.iter().find_map(|step| if let StepKind::Service(it) = &step.kind { Some(it) } else { None });
+    let (proxy, config) = (proxy.unwrap(), endpoint::config(&world.spec, &node));
+    let mut stamp = Vec::new();
+    for watch in &proxy.watches {
+        let text = if watch.path == endpoint::CONFIG_PATH { config.as_str() } else { "another\n" };
+        world.file(&watch.path, text);
+        stamp.push(format!("{}  {}", sha256(text), watch.path));
+    }
+    world.file("/var/lib/kbootstrap/stamps/kube-endpoint.service", &stamp.join("\n"));
+    let running = UnitSeen { active: "active".into(), enabled: "enabled".into(), ..UnitSeen::default() };
+    world.seen.units.insert(endpoint::UNIT.into(), running);
+    assert!(matches!(world.judge("w1", |context| service::judge(proxy, context)), Verdict::Satisfied));
+}

@@ -13,7 +13,7 @@ mod part;
 mod read;
 mod take;
 #[cfg(test)]
-mod testing;
+pub mod testing;
 #[cfg(test)]
 mod tests;
 mod write;

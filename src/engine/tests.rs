@@ -1,4 +1,9 @@
-//! Runs whole changes against fake nodes.
+//! Runs whole changes against fake nodes. The modules below run real workflows.
+
+mod nodes;
+mod restore;
+mod simulation;
+mod upgrade;
 
 use std::{
     cell::RefCell,
@@ -54,6 +59,12 @@ mod gates;
 pub struct Recorder {
     messages: RefCell<Vec<String>>,
     events: Arc<Mutex<Vec<Event>>>,
+    /// For each question, whether it was answered in advance.
+    approvals: RefCell<Vec<Approval>>,
+    /// For each run, the command that continues it.
+    commands: RefCell<Vec<String>>,
+    /// The plan of the last run.
+    running: Arc<Mutex<Plan>>,
     /// Refuse to confirm.
     refuses: bool,
     /// Interrupt the run once its first op has started.
@@ -78,8 +89,9 @@ impl Operator for &Recorder {
         self.say("preview");
     }
 
-    fn confirm(&self, _: &Survey, _: &Plan, _: Approval, _: Option<&NodeName>) -> Result<(), Error> {
+    fn confirm(&self, _: &Survey, _: &Plan, approval: Approval, _: Option<&NodeName>) -> Result<(), Error> {
         self.say("confirm");
+        self.approvals.borrow_mut().push(approval);
         if self.refuses { Err(Error::new("change the machines").exit(ExitStatus::Interrupted)) } else { Ok(()) }
     }
 
@@ -94,11 +106,13 @@ impl Operator for &Recorder {
 
     fn follow(
         &self,
-        _: &Holder,
-        _: &Plan,
+        holder: &Holder,
+        plan: &Plan,
         mut events: UnboundedReceiver<Stamped>,
         stop: Stop,
     ) -> Result<BoxFuture<'static, ()>, Failure> {
+        self.commands.borrow_mut().push(holder.command.clone());
+        self.running.lock().unwrap().clone_from(plan);
         let (seen, interrupts) = (Arc::clone(&self.events), self.interrupts);
         Ok(async move {
             while let Some(Stamped { event, .. }) = events.recv().await {
@@ -271,10 +285,14 @@ impl World {
         let mut plans = Plans { left: plans, needs: self.needs };
         let ended = operator.session(Path::new("prod.toml")).run(&means.desired(spec()), &mut plans).await;
         assert!(plans.left.is_empty(), "an observation was left out");
-        ended.map_err(|failure| match failure {
-            Failure::Error(error) => error.report(),
-            Failure::Problems(_) => unreachable!("no file was read"),
-        })
+        ended.map_err(report)
+    }
+}
+
+fn report(failure: Failure) -> String {
+    match failure {
+        Failure::Error(error) => error.report(),
+        Failure::Problems(problems) => panic!("{problems:?}"),
     }
 }
 

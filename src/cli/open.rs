@@ -20,7 +20,7 @@ use crate::{
         secret::Secret,
         ssh::SshTarget,
     },
-    playbook::{self, Playbook},
+    playbook::{self, LoadError, Playbook},
     transport::Connector,
     ui::print,
 };
@@ -76,14 +76,27 @@ struct OverSsh {
 pub fn means(spec: &ClusterSpec, machines: &Machines) -> Result<Means, Failure> {
     machines.inventory.for_changes()?;
     require_ca(spec)?;
-    let mut playbook = match machines.playbook.as_ref().or(spec.playbook.as_ref()) {
-        Some(folder) => playbook::load(folder)?,
-        None => playbook::builtin(),
+    let mut playbook = match (&machines.playbook, &spec.playbook) {
+        (Some(folder), _) => playbook::load(folder)?,
+        (None, Some(folder)) => playbook_of(&machines.inventory, folder)?,
+        (None, None) => playbook::builtin(),
     };
     skip_checks(&mut playbook, &machines.skip_check)?;
     let password = sudo_password(spec, &machines.inventory)?;
     let reach = Box::new(OverSsh { password, accept_new_host_keys: machines.accept_new_host_keys });
     Ok(Means { playbook, reach, backend: Rc::new(Real) })
+}
+
+/// The playbook that the inventory names. After a disaster, the inventory may be all that is left.
+fn playbook_of(inventory: &Path, folder: &Path) -> Result<Playbook, LoadError> {
+    playbook::load(folder).map_err(|error| match error {
+        LoadError::Read(error) if !folder.exists() => LoadError::Read(error.hint(format!(
+            "`playbook` in {} names this folder: put it back, or pass its new place with --playbook. If it's lost, delete \
+             that line. Then only the built-in steps run, and they may undo your changes to them",
+            inventory.display()
+        ))),
+        other => other,
+    })
 }
 
 /// Removes preflight checks. Journals have the command line, so reports show which ones.

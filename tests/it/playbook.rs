@@ -1,6 +1,6 @@
 //! `kbootstrap playbook` with the built-in playbook, and with folders named after their mistake.
 
-use crate::kbootstrap::{folder, run};
+use crate::kbootstrap::{folder, run, run_in};
 
 #[test]
 fn show() {
@@ -44,5 +44,19 @@ fn folders() {
     insta::assert_snapshot!(
         "playbook_json",
         run(&["playbook", "check", "--output", "json", "playbook-skip-without-why"])
+    );
+}
+
+/// An inventory that was kept for emergencies may have lost its playbook.
+#[test]
+fn missing_folder_of_the_inventory_has_a_way_out() {
+    let kept = tempfile::tempdir().unwrap();
+    let inventory = include_str!("fixtures/unreachable.toml").replace("[cluster]", "[cluster]\nplaybook = \"ours\"");
+    std::fs::write(kept.path().join("lab.toml"), inventory).unwrap();
+    let shown = run_in(kept.path(), &["certs", "renew", "-f", "lab.toml"], &[]);
+    assert!(shown.starts_with("exit 2\n") && shown.contains("could not load playbook"), "{shown}");
+    assert!(
+        shown.contains("`playbook` in lab.toml names this folder") && shown.contains("delete that line"),
+        "{shown}"
     );
 }

@@ -15,6 +15,7 @@ mod stop;
 use std::{collections::BTreeMap, sync::Arc};
 
 use futures::future::join_all;
+use tracing::{Instrument, info_span};
 
 pub use events::Events;
 pub use ops::{Acting, Ops};
@@ -56,7 +57,10 @@ impl Run {
         }
         let gates = Gates::of(&self.plan);
         let forecast = Forecast::of(&self.plan);
-        let chains = join_all(self.plan.chains.iter().map(|chain| chain::run(self, chain, &gates, &forecast))).await;
+        let chains = self.plan.chains.iter().map(|chain| {
+            chain::run(self, chain, &gates, &forecast).instrument(info_span!("chain", owner = %chain.owner))
+        });
+        let chains = join_all(chains).await;
         let report = Report::new(chains, self.events.elapsed());
         let outcome = if report.was_stopped() {
             Outcome::NotReached

@@ -31,6 +31,7 @@ use crate::{
         ssh::SshTarget,
     },
     plan::propose::{self, Rename},
+    transport::{Remedy, SetIn},
     ui::json::check::Document,
 };
 use machine::Machine;
@@ -211,7 +212,9 @@ impl Init {
                 Observation::Seen(seen) => all.push(Seen::clone(seen)),
                 Observation::Unknown { error, hint } => {
                     errors.push(error);
-                    first_hint = first_hint.or(hint.as_ref());
+                    let remedy =
+                        gathered[&node.name].remedy.as_ref().map(|remedy| with_options(remedy, &self.machines));
+                    first_hint = first_hint.or(remedy).or_else(|| hint.clone());
                 }
             }
         }
@@ -220,24 +223,27 @@ impl Init {
         }
         let why = format!("{} of {} machines can't be inspected", errors.len(), spec.nodes.len());
         let error = self.failed(why).details(errors).exit(ExitStatus::Partial);
-        // The other machines usually need the same. There is no inventory yet where keys could be set.
-        let with_options = |hint: &str| {
-            hint.replace("set `key` to", "pass --key with").replace("set `sudo = \"password\"`", "pass --sudo-password")
-        };
-        // Cloud images don't let root log in.
-        let lacks_user = self.machines.iter().find(|machine| machine.user.is_none());
-        let or_user = |hint: &str| match lacks_user.filter(|_| hint.contains("root can log in")) {
-            Some(Machine { address, .. }) => format!("{hint}. For a user other than root, write ubuntu@{address}"),
-            None => hint.to_owned(),
-        };
+        // The other machines usually need the same.
         Err(match first_hint {
-            Some(hint) => error.hint(or_user(&with_options(hint))).into(),
+            Some(hint) => error.hint(hint).into(),
             None => error.into(),
         })
     }
 
     fn failed(&self, why: impl Into<String>) -> Error {
         Error::new(format!("create {}", self.inventory.display())).cause(why.into())
+    }
+}
+
+/// The hint for a failed login. There is no inventory yet where keys could be set.
+fn with_options(remedy: &Remedy, machines: &[Machine]) -> String {
+    let hint = remedy.hint(SetIn::Options);
+    match (remedy, machines.iter().find(|machine| machine.user.is_none())) {
+        // Cloud images don't let root log in.
+        (Remedy::GiveKey { user }, Some(Machine { address, .. })) if user == "root" => {
+            format!("{hint}. For a user other than root, write ubuntu@{address}")
+        }
+        _ => hint,
     }
 }
 
@@ -291,5 +297,17 @@ mod tests {
         assert_eq!(portable(Path::new("/home/me/.ssh/id"), home), "~/.ssh/id");
         assert_eq!(portable(Path::new("/srv/id"), home), "/srv/id");
         assert!(Path::new(&portable(Path::new("id"), None)).is_absolute());
+    }
+
+    #[test]
+    fn hints_name_options_and_another_user_than_root() {
+        let hint = |user: &str, machine: &str| {
+            with_options(&Remedy::GiveKey { user: user.into() }, &[machine.parse().unwrap()])
+        };
+        let plain = "pass --key with a private key that root can log in with, or load one with ssh-add";
+        assert_eq!(hint("root", "root@10.0.0.1"), plain);
+        assert_eq!(hint("root", "10.0.0.1"), format!("{plain}. For a user other than root, write ubuntu@10.0.0.1"));
+        assert!(!hint("groot", "10.0.0.1").contains("ubuntu@"));
+        assert!(with_options(&Remedy::AllowSudo, &[]).ends_with("or pass --sudo-password"));
     }
 }

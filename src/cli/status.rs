@@ -32,7 +32,7 @@ use crate::{
     plan::{convert, damage::Members, expiry, layout, repair::FULL},
     render::images,
     transport::Reuse,
-    ui::{self, EtcdStatus, Live as Screen, NodeState, NodeStatus, Status as Shown, print},
+    ui::{self, ClusterState, EtcdStatus, Live as Screen, NodeState, NodeStatus, Status as Shown, print},
 };
 
 /// Show the health of the cluster, its nodes and etcd
@@ -158,7 +158,7 @@ fn end(shown: &Shown, seen: &ControlPlanes) -> ExitStatus {
     let silent = seen.observations.values().any(|node| matches!(node, Observation::Unknown { .. }));
     let lacking = shown.nodes.iter().any(|node| node.in_inventory && node.state != NodeState::Ready);
     match shown.state {
-        "live" if silent || lacking => ExitStatus::Partial,
+        ClusterState::Live if silent || lacking => ExitStatus::Partial,
         _ if shown.is_healthy() => ExitStatus::Done,
         _ => ExitStatus::Failed,
     }
@@ -187,16 +187,16 @@ fn shown(seen: &ControlPlanes, cluster: &Cluster) -> Shown {
     let empty = Live::default();
     let settled = layout::settled(spec, cluster, &seen.observations);
     let (state, reason, live) = match cluster {
-        Cluster::Live(live) => ("live", between(&settled, cluster, seen), &**live),
+        Cluster::Live(live) => (ClusterState::Live, between(&settled, cluster, seen), &**live),
         Cluster::Absent => (
-            "absent",
+            ClusterState::Absent,
             Some("no control plane of the inventory is part of a cluster; create it with `kbootstrap up`".into()),
             &empty,
         ),
         Cluster::HalfFormed { node, reason } => {
-            ("half-formed", Some(format!("{node}: {reason}; run `kbootstrap up` to continue")), &empty)
+            (ClusterState::HalfFormed, Some(format!("{node}: {reason}; run `kbootstrap up` to continue")), &empty)
         }
-        Cluster::Unknown { reason } => ("unknown", Some(reason.clone()), &empty),
+        Cluster::Unknown { reason } => (ClusterState::Unknown, Some(reason.clone()), &empty),
     };
     let names: Vec<NodeName> = spec.nodes.iter().map(|node| node.name.clone()).collect();
     let control_planes: Vec<NodeName> = spec.control_planes().map(|node| node.name.clone()).collect();
@@ -208,7 +208,7 @@ fn shown(seen: &ControlPlanes, cluster: &Cluster) -> Shown {
     let full = told.iter().any(|etcd| etcd.is_full()).then(|| (FULL.0.to_owned(), FULL.1.to_owned()));
     let causes: Vec<String> = found.chain(full).map(|(cause, hint)| format!("{cause}. To repair: {hint}")).collect();
     let mut all = Vec::new();
-    if state == "live" {
+    if state == ClusterState::Live {
         let expected = Expected { nodes: &names, control_planes: &control_planes, members: settled.voters() };
         all = conditions(live, expected);
         let word = told.first().copied().ok_or("no member answers");

@@ -21,7 +21,7 @@ use crate::{
         name::NodeName,
         node::NodeSpec,
         observe::Observation,
-        plan::{Extent, Notice, Owner, Plan},
+        plan::{Extent, Notice, Owner, Plan, RefusalCause},
     },
     node::etcd_takeover,
     plan::{check, convert, layout, newer},
@@ -238,9 +238,9 @@ impl<'a> Change<'a> {
             && rules.needs == Needs::Cluster
             && plan.extent != Extent::Repair
             // Refusals for other reasons are reported below.
-            && plan.refusals().all(|(_, _, refusal)| refusal.reason.contains(reason.as_str()))
+            && plan.refusals().all(|(_, _, refusal)| refusal.cause == RefusalCause::UnknownState)
         {
-            let told = |notice: &&Notice| notice.node.is_none() && notice.text.ends_with(reason.as_str());
+            let told = |notice: &&Notice| notice.is_silence_of(&Owner::Cluster, reason);
             plan.notices.iter().filter(|notice| !told(notice)).for_each(|notice| self.operator.note(notice));
             return Err(Error::new("start")
                 .cause(format!("the cluster's state is unknown: {reason}"))

@@ -47,7 +47,7 @@ impl Desired {
                     }
                     Err(probe::Failed { cause, stderr, hint }) => {
                         let reason = if stderr.is_empty() { cause } else { stderr.join("\n") };
-                        verdict = Verdict::Refused(Refusal { reason, hint: hint.unwrap_or_default() });
+                        verdict = Verdict::Refused(Refusal::new(reason, hint.unwrap_or_default()));
                     }
                 }
             }

@@ -61,7 +61,7 @@ impl Desired {
         let mut observations = BTreeMap::new();
         let mut connections = BTreeMap::new();
         let mut found = Vec::new();
-        for (name, Gathered { observation, secrets, connection }) in gathered {
+        for (name, Gathered { observation, secrets, connection, .. }) in gathered {
             if let Some(connection) = connection {
                 connections.insert(name.clone(), connection);
             }
@@ -157,8 +157,8 @@ impl Desired {
             let ask = if node.is_control_plane() { ask.with_admin_conf() } else { ask };
             match open.remove(&node.name) {
                 Some(connection) => looks.push(async move {
-                    let Looked { observation, secrets } = gather::look(connection.as_ref(), &ask).await;
-                    (node.name.clone(), Gathered { observation, secrets, connection: Some(connection) })
+                    let Looked { observation, secrets, remedy } = gather::look(connection.as_ref(), &ask).await;
+                    (node.name.clone(), Gathered { observation, secrets, remedy, connection: Some(connection) })
                 }),
                 None => targets.push(gather::Target {
                     name: node.name.clone(),

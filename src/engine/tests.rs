@@ -209,7 +209,7 @@ fn changes(nodes: &[&str]) -> Plan {
 }
 
 fn refused() -> Plan {
-    let refusal = Refusal { reason: "no room".to_owned(), hint: "make some".to_owned() };
+    let refusal = Refusal::new("no room", "make some");
     let items = vec![item("preflight.disk", Verdict::Refused(refusal))];
     Plan { chains: vec![Chain { owner: Owner::Node("cp1".parse().unwrap()), items }], ..Plan::default() }
 }
@@ -460,6 +460,34 @@ async fn run_that_lost_its_lock_changes_nothing() {
     assert_eq!(world.run(&operator).await, Ok(ExitStatus::Failed));
     let events = format!("{:?}", operator.events.lock().unwrap());
     assert!(events.contains("another run took it"), "{events}");
+}
+
+#[tokio::test]
+async fn damaged_batch_ends_without_a_final_frame() {
+    let node = locked("cp1").on_follow("systemd-run", frames(&["refused the files arrived altered"]));
+    let plan = || (live(), changes(&["cp1"]));
+    let operator = Recorder::default();
+    assert_eq!(World::new([node], [plan(), plan(), plan()]).run(&operator).await, Ok(ExitStatus::Failed));
+    let events = format!("{:?}", operator.events.lock().unwrap());
+    assert!(events.contains("the files arrived altered") && !events.contains("Reconnecting"), "{events}");
+}
+
+/// Refusals that only repeat the unknown state give way to one message. Others are reported, whatever they quote.
+#[tokio::test(start_paused = true)]
+async fn unknown_state_is_reported_once() {
+    let error = async |refusal: Refusal| {
+        let mut plan = refused();
+        plan.chains[0].items[0].verdict = Verdict::Refused(refusal);
+        plan.notices.push(Notice::unknown_state("timed out"));
+        let unknown = (Cluster::Unknown { reason: "timed out".to_owned() }, plan);
+        let operator = Recorder::default();
+        let error = World::new([FakeNode::new("cp1")], vec![unknown; 21]).run(&operator).await.unwrap_err();
+        (error, operator.messages.take().len())
+    };
+    let (repeats, messages) = error(Refusal::unknown_state("no init", "wait")).await;
+    assert!(repeats.contains("the cluster's state is unknown: timed out") && messages == 1, "{repeats}");
+    let (other, _) = error(Refusal::new("apt timed out", "check the mirror")).await;
+    assert!(other.contains("check the mirror"), "{other}");
 }
 
 /// After a reboot, the API server may still be starting. Unknown isn't absent, so no new cluster is created.

@@ -1,7 +1,7 @@
 //! Runs one batch: starts it, follows it, and resumes following after a lost connection.
 
 use super::{
-    files::{Files, LateFile},
+    files::{ALTERED, Files, LateFile},
     frame::{self, Frame, Lines},
     link::Link,
 };
@@ -41,7 +41,9 @@ pub enum BatchError {
     Op(OpFailure),
     /// The stop file ended it before this op.
     Stopped(usize),
-    /// It didn't start.
+    /// It didn't start, because the run has lost the node's lock.
+    NotLocked,
+    /// It didn't start for another reason.
     Refused(String),
     /// The node rebooted or the batch's files were removed after this many ops.
     Gone {
@@ -146,7 +148,7 @@ struct Progress {
     done: usize,
     failure: Option<OpFailure>,
     stopped: Option<usize>,
-    refused: Option<String>,
+    refused: Option<BatchError>,
 }
 
 impl Progress {
@@ -180,14 +182,9 @@ impl Progress {
                 self.failure = Some(OpFailure { op, cause, tail });
             }
             Frame::Stopped(op) => self.stopped = Some(op),
-            Frame::Refused(why) => {
-                // The files were damaged on the way, so nothing was started, and there won't be a final frame.
-                let altered = why.contains("altered");
-                self.refused = Some(why);
-                if altered {
-                    return Some(self.end(String::new()));
-                }
-            }
+            Frame::NotLocked => self.refused = Some(BatchError::NotLocked),
+            Frame::Altered => return Some(Err(BatchError::Refused(ALTERED.to_owned()))),
+            Frame::Refused(why) => self.refused = Some(BatchError::Refused(why)),
             Frame::Gone => return Some(Err(BatchError::Gone { done: self.done })),
             Frame::End { result, code, status } => {
                 return Some(self.end(match result.as_str() {
@@ -204,8 +201,8 @@ impl Progress {
         if let Some(failure) = self.failure.take() {
             return Err(BatchError::Op(failure));
         }
-        if let Some(why) = self.refused.take() {
-            return Err(BatchError::Refused(why));
+        if let Some(refused) = self.refused.take() {
+            return Err(refused);
         }
         if let Some(op) = self.stopped {
             return Err(BatchError::Stopped(op));

@@ -11,6 +11,9 @@ use crate::{
 /// Why a batch doesn't start if its run has lost the node's lock.
 pub const NOT_LOCKED: &str = "the run no longer holds the lock of this node";
 
+/// Why a batch doesn't start if its scripts were damaged on the way.
+pub const ALTERED: &str = "the files arrived altered";
+
 /// A late input: a file in `$KB_IN` with its content.
 #[derive(Clone, Debug)]
 pub struct LateFile {
@@ -97,6 +100,7 @@ impl Files {
                 ("kb_nonce", &self.nonce),
                 ("kb_names", &names.join(" ")),
                 ("kb_digest", &digest),
+                ("kb_altered", &ALTERED),
                 ("kb_unit", &self.unit()),
                 ("kb_description", &format!("kbootstrap run {}, batch {}", self.run, self.batch)),
             ],

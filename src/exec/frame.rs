@@ -13,6 +13,8 @@
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 
+use super::files::{ALTERED, NOT_LOCKED};
+
 /// One frame.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Frame {
@@ -22,7 +24,11 @@ pub enum Frame {
     Done { op: usize, code: i32, tail: String },
     /// The stop file existed before this op.
     Stopped(usize),
-    /// The batch didn't start: the run lost its lock, another batch is running, or the files were damaged on the way.
+    /// The batch didn't start, because the run has lost its lock.
+    NotLocked,
+    /// The files were damaged on the way, so nothing was started, and no other frame follows.
+    Altered,
+    /// The batch didn't start for another reason, such as another batch that is running.
     Refused(String),
     /// The unit ended. The fields are systemd's `$SERVICE_RESULT`, `$EXIT_CODE` and `$EXIT_STATUS`.
     End { result: String, code: String, status: String },
@@ -43,7 +49,11 @@ pub fn parse(nonce: &str, line: &str) -> Option<Frame> {
             Frame::Done { op, code, tail: String::from_utf8_lossy(&tail).into_owned() }
         }
         "stopped" => Frame::Stopped(words.next()?.parse().ok()?),
-        "refused" => Frame::Refused(words.collect::<Vec<_>>().join(" ")),
+        "refused" => match words.collect::<Vec<_>>().join(" ").as_str() {
+            NOT_LOCKED => Frame::NotLocked,
+            ALTERED => Frame::Altered,
+            why => Frame::Refused(why.to_owned()),
+        },
         "end" => Frame::End {
             result: words.next().unwrap_or_default().to_owned(),
             code: words.next().unwrap_or_default().to_owned(),

@@ -12,7 +12,7 @@ use super::{answer, ask::Ask, script};
 use crate::{
     facts::error::FactError,
     model::observe::{Observation, SeenSecrets},
-    transport::{Limits, Observe, Output, Script, TransportError},
+    transport::{Limits, Observe, Output, Remedy, Script, TransportError},
 };
 
 /// The largest answer. Forty files of 256 KiB would be 14 MiB; most answers are below 100 KiB.
@@ -26,6 +26,8 @@ const CHANGING: Duration = Duration::from_secs(3);
 pub struct Looked {
     pub observation: Observation,
     pub secrets: SeenSecrets,
+    /// If another SSH setting would let the node answer.
+    pub remedy: Option<Remedy>,
 }
 
 /// Observes a node: all facts and an answer to every read, or [`Observation::Unknown`] with the reason.
@@ -43,7 +45,7 @@ pub async fn look(node: &dyn Observe, ask: &Ask) -> Looked {
         match understand(output, &nonce, ask) {
             Ok((mut seen, secrets, reading)) => {
                 seen.facts.clock.offset_s = Some(reading.offset_s(unix(asked), unix(answered)));
-                return Looked { observation: Observation::Seen(Box::new(seen)), secrets };
+                return Looked { observation: Observation::Seen(Box::new(seen)), secrets, remedy: None };
             }
             Err(error) if error.is_transient && now < *until.get_or_insert(now + CHANGING) => {
                 sleep(CHANGING / 10).await
@@ -71,11 +73,11 @@ fn unix(time: SystemTime) -> f64 {
 impl Looked {
     /// The result for an unreachable node.
     pub(super) fn unreached(error: &TransportError) -> Self {
-        Self::unknown(error, error.hint())
+        Self { remedy: error.remedy(), ..Self::unknown(error, error.hint()) }
     }
 
     fn unknown(error: &dyn fmt::Display, hint: Option<String>) -> Self {
         let error = error.to_string();
-        Self { observation: Observation::Unknown { error, hint }, secrets: SeenSecrets::default() }
+        Self { observation: Observation::Unknown { error, hint }, secrets: SeenSecrets::default(), remedy: None }
     }
 }

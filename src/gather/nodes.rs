@@ -14,7 +14,7 @@ use crate::{
         observe::{Observation, SeenSecrets},
         ssh::SshTarget,
     },
-    transport::{Connector, Effect},
+    transport::{Connector, Effect, Remedy},
 };
 
 /// How many nodes are observed at the same time, which limits sockets and memory.
@@ -35,6 +35,8 @@ pub struct Target {
 pub struct Gathered {
     pub observation: Observation,
     pub secrets: SeenSecrets,
+    /// If another SSH setting would let the node answer.
+    pub remedy: Option<Remedy>,
     /// The open connection, if it was requested and possible, even if the answer was invalid.
     pub connection: Option<Arc<dyn Effect>>,
 }
@@ -71,6 +73,6 @@ async fn gather(connector: Arc<dyn Connector>, target: Target) -> (NodeName, Gat
 
 impl Gathered {
     fn from(looked: Looked, connection: Option<Arc<dyn Effect>>) -> Self {
-        Self { observation: looked.observation, secrets: looked.secrets, connection }
+        Self { observation: looked.observation, secrets: looked.secrets, remedy: looked.remedy, connection }
     }
 }

@@ -116,11 +116,27 @@ pub struct Change {
 pub struct Refusal {
     pub reason: String,
     pub hint: String,
+    #[serde(skip)]
+    pub cause: RefusalCause,
+}
+
+/// What a refusal is about, as far as the engine must know.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RefusalCause {
+    /// Something that is wrong with this step.
+    Step,
+    /// Only that the cluster's state is unknown. The engine reports that once for all steps.
+    UnknownState,
 }
 
 impl Refusal {
     pub fn new(reason: impl Into<String>, hint: impl Into<String>) -> Self {
-        Self { reason: reason.into(), hint: hint.into() }
+        Self { reason: reason.into(), hint: hint.into(), cause: RefusalCause::Step }
+    }
+
+    /// A refusal only because the cluster's state is unknown.
+    pub fn unknown_state(reason: impl Into<String>, hint: impl Into<String>) -> Self {
+        Self { cause: RefusalCause::UnknownState, ..Self::new(reason, hint) }
     }
 }
 
@@ -130,6 +146,22 @@ pub struct Notice {
     pub node: Option<NodeName>,
     pub text: String,
     pub hint: Option<String>,
+}
+
+impl Notice {
+    /// The notice of a plan for a cluster whose state is unknown.
+    pub fn unknown_state(reason: &str) -> Self {
+        let hint = "kbootstrap never initializes, resets or removes anything while the state is unknown";
+        Self { node: None, text: format!("the cluster's state is unknown: {reason}"), hint: Some(hint.to_owned()) }
+    }
+
+    /// Whether this is the notice that a node, or the cluster, didn't answer for this reason.
+    pub fn is_silence_of(&self, owner: &Owner, reason: &str) -> bool {
+        match owner {
+            Owner::Node(node) => self.node.as_ref() == Some(node) && self.text == reason,
+            Owner::Cluster => *self == Self::unknown_state(reason),
+        }
+    }
 }
 
 /// Everything that a chain can wait for. There are no other dependencies.

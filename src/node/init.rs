@@ -7,7 +7,7 @@ use crate::{
         etcd::EtcdLayout,
         live::{Cluster, Live},
         op::{Late, Op},
-        plan::{Change, Verdict},
+        plan::{Change, Refusal, Verdict},
     },
     render::{
         etcd::{credentials, seals},
@@ -26,10 +26,10 @@ pub fn judge(context: &Context<'_>) -> Verdict {
     }
     match context.cluster {
         // Never initialize while the state is unknown: that could create a second cluster with the same name.
-        Cluster::Unknown { reason } => op::refused(
+        Cluster::Unknown { reason } => Verdict::Refused(Refusal::unknown_state(
             format!("the state of the cluster is unknown: {reason}"),
             "kbootstrap won't create a cluster until every control plane of the inventory answers",
-        ),
+        )),
         Cluster::Live(live) => finish(live, context),
         Cluster::Absent if context.leads() && context.spec.voters().is_multiple_of(2) => op::refused(
             format!("{} etcd members: a new cluster needs an odd number", context.spec.voters()),

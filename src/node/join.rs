@@ -42,10 +42,10 @@ pub(super) fn state(context: &Context<'_>) -> State {
         Cluster::Absent | Cluster::HalfFormed { .. } if context.leads() => State::Joined,
         Cluster::Absent | Cluster::HalfFormed { .. } => before_the_cluster(context),
         Cluster::Live(live) => in_the_cluster(live, context),
-        Cluster::Unknown { reason } => refusal(
+        Cluster::Unknown { reason } => State::Refused(Refusal::unknown_state(
             format!("the state of the cluster is unknown: {reason}"),
             "check the control planes first: no node can join until the API answers",
-        ),
+        )),
     };
     match state {
         State::Joined | State::Refused(_) => state,

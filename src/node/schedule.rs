@@ -65,10 +65,12 @@ fn wanted(schedule: &Schedule, context: &Context<'_>) -> Verdict {
         Verdict::Change(change) => all = change,
         other => return other,
     }
+    let mut writes_timer = false;
     for file in &files {
         match file::judge(file, context) {
             Verdict::Satisfied => {}
             Verdict::Change(mut change) => {
+                writes_timer |= file.path == TIMER_PATH;
                 if let Some(FileSeen::Absent) = context.seen.files.get(&file.path) {
                     // A plan doesn't show a new script in full, only changes in an existing one.
                     change.diff.truncate(1);
@@ -87,7 +89,7 @@ fn wanted(schedule: &Schedule, context: &Context<'_>) -> Verdict {
     if all.diff.is_empty() {
         return Verdict::Satisfied;
     }
-    if all.ops.iter().any(|op| op.what.ends_with(TIMER_PATH)) {
+    if writes_timer {
         all.ops.insert(0, understood(schedule));
     }
     let script = format!("systemctl daemon-reload && systemctl -q enable {TIMER} && systemctl restart {TIMER}");

@@ -191,11 +191,7 @@ pub(super) fn notices(input: &Input) -> Vec<Notice> {
         Cluster::HalfFormed { node, reason } => {
             notices.push(Notice { node: Some(node.clone()), text: reason.clone(), hint: None });
         }
-        Cluster::Unknown { reason } => {
-            let hint =
-                Some("kbootstrap never initializes, resets or removes anything while the state is unknown".into());
-            notices.push(Notice { node: None, text: format!("the cluster's state is unknown: {reason}"), hint });
-        }
+        Cluster::Unknown { reason } => notices.push(Notice::unknown_state(reason)),
         Cluster::Absent => {}
     }
     notices

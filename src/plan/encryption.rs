@@ -163,7 +163,7 @@ pub fn rotate(input: &Input, begun: bool) -> Plan {
     let live = match input.cluster {
         Cluster::Live(live) => live,
         Cluster::Unknown { reason } => {
-            return refused(Refusal::new(reason, "`kbootstrap status` shows what is wrong"));
+            return refused(Refusal::unknown_state(reason, "`kbootstrap status` shows what is wrong"));
         }
         Cluster::Absent | Cluster::HalfFormed { .. } => {
             let reason = "the cluster isn't completely created yet";

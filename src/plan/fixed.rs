@@ -81,14 +81,14 @@ fn of_no_cluster(spec: &ClusterSpec, why: &str, terms: &Terms<'_>) -> Vec<Confli
     vec![Conflict {
         key: "cluster.ca-sha256",
         owner: Owner::Cluster,
-        refusal: Refusal {
-            reason: format!("the inventory belongs to an existing cluster (CA {first}), but {why}"),
-            hint: format!(
+        refusal: Refusal::new(
+            format!("the inventory belongs to an existing cluster (CA {first}), but {why}"),
+            format!(
                 "to get the cluster back, run `kbootstrap restore {} --from BACKUP --identity KEY`. To create a new, \
                  empty one, delete `ca-sha256` in [cluster]",
                 terms.inventory
             ),
-        },
+        ),
     }]
 }
 
@@ -128,12 +128,10 @@ fn of_cluster(input: &Input<'_>, live: &Live, terms: &Terms<'_>) -> Vec<Conflict
         .map(|(key, running, wanted)| Conflict {
             key,
             owner: Owner::Cluster,
-            refusal: Refusal {
-                reason: format!(
-                    "{key} can't change on a running cluster: it runs with {running}, the inventory has {wanted}"
-                ),
-                hint: way_out(key, &running, terms.inventory),
-            },
+            refusal: Refusal::new(
+                format!("{key} can't change on a running cluster: it runs with {running}, the inventory has {wanted}"),
+                way_out(key, &running, terms.inventory),
+            ),
         })
         .collect();
     // The inventory of another cluster differs in everything. The first difference already explains that.
@@ -232,7 +230,7 @@ fn of_node(input: &Input<'_>, node: &NodeSpec, terms: &Terms<'_>) -> Vec<Conflic
     let conflict = |key, reason: String, hint: String| Conflict {
         key,
         owner: Owner::Node(name.clone()),
-        refusal: Refusal { reason, hint },
+        refusal: Refusal::new(reason, hint),
     };
     // A leaving node's other differences don't matter, but how it leaves depends on its role.
     let leaves = terms.leaving == Some(name);

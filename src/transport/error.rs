@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::script::Exit;
+use super::{Remedy, SetIn, script::Exit};
 
 /// A failure to reach a node or to run something on it: the node, and the [`Cause`].
 #[derive(Debug, Clone)]
@@ -43,6 +43,11 @@ impl TransportError {
     /// What the operator can do about it, if there is something general to say.
     pub fn hint(&self) -> Option<String> {
         self.0.cause.hint(&self.0.address)
+    }
+
+    /// The same, if the remedy is another SSH setting.
+    pub fn remedy(&self) -> Option<Remedy> {
+        self.0.cause.remedy()
     }
 }
 
@@ -276,6 +281,16 @@ impl Cause {
         }
     }
 
+    fn remedy(&self) -> Option<Remedy> {
+        match self {
+            Self::Jump { cause, .. } => cause.remedy(),
+            Self::Auth { cut_off: true, .. } => Some(Remedy::NameKey),
+            Self::Auth { user, .. } => Some(Remedy::GiveKey { user: user.clone() }),
+            Self::Sudo { .. } => Some(Remedy::AllowSudo),
+            _ => None,
+        }
+    }
+
     fn hint(&self, address: &str) -> Option<String> {
         Some(match self {
             Self::Jump { address, cause } => return cause.hint(address),
@@ -308,20 +323,10 @@ impl Cause {
             Self::HostKeyRevoked { .. } => String::from(
                 "if that is the machine's key, remove its host keys and run ssh-keygen -A; if it's a CA's, sign them with another CA",
             ),
-            Self::Auth { cut_off: true, .. } => String::from(
-                "the server allows only a few attempts: set `key` to the right key file, which is then tried first. For a key \
-                 in ssh-agent, its .pub file is enough",
-            ),
-            Self::Auth { user, .. } => {
-                format!("set `key` to a private key that {user} can log in with, or load one with ssh-add")
-            }
-            Self::Sudo { .. } => {
-                String::from("allow passwordless sudo for the user (NOPASSWD: ALL), or set `sudo = \"password\"`")
-            }
             Self::ChannelRefused { .. } => String::from(
                 "kbootstrap needs two sessions per connection: check MaxSessions in the server's sshd_config",
             ),
-            _ => return None,
+            _ => self.remedy()?.hint(SetIn::Inventory),
         })
     }
 }

@@ -8,6 +8,7 @@ mod error;
 #[cfg(test)]
 pub mod fake;
 mod held;
+mod remedy;
 mod reuse;
 mod script;
 pub mod ssh;
@@ -24,6 +25,7 @@ use crate::model::{mode::Mode, ssh::SshTarget};
 pub use dial::{Dial, Stream};
 pub use error::{Cause, OutputStream, Stage, TransportError};
 pub use held::Held;
+pub use remedy::{Remedy, SetIn};
 pub use reuse::Reuse;
 pub use script::{Exit, Limits, Output, Script};
 pub use stream::{BACKLOG, Follow, FollowEvent};

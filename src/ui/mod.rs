@@ -42,7 +42,7 @@ pub use platform::platform;
 pub use preflight::preflight;
 pub use report::{report, run_line};
 pub use screen::Screen;
-pub use status::{EtcdStatus, NodeState, NodeStatus, Status, problems_first, status};
+pub use status::{ClusterState, EtcdStatus, NodeState, NodeStatus, Status, problems_first, status};
 pub use summary::{Row, ready, summary};
 
 /// Indents all lines after the first, so that none of them can look like a line of kbootstrap's own.

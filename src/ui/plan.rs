@@ -85,11 +85,7 @@ fn unanswered(chain: &Chain) -> Option<&str> {
 
 /// Whether a notice only explains why this chain's node, or the cluster, didn't answer.
 fn is_of(notice: &Notice, chain: &Chain) -> bool {
-    let Some(reason) = unanswered(chain) else { return false };
-    match &chain.owner {
-        Owner::Node(owner) => notice.node.as_ref() == Some(owner) && notice.text == reason,
-        Owner::Cluster => notice.node.is_none() && notice.text.ends_with(reason),
-    }
+    unanswered(chain).is_some_and(|reason| notice.is_silence_of(&chain.owner, reason))
 }
 
 /// The line for a node that didn't answer, with a hint.
@@ -288,7 +284,7 @@ mod tests {
         };
         let mut member = bare("cp2");
         member.items.push(item("kubernetes.kubelet-config", change(Some("kubelet restarts"))));
-        let refusal = Refusal { reason: "it is called vm".into(), hint: "hostnamectl set-hostname w3".into() };
+        let refusal = Refusal::new("it is called vm", "hostnamectl set-hostname w3");
         let refused = node("w3", vec![item("preflight.hostname", Verdict::Refused(refusal))]);
         insta::assert_snapshot!(shown(vec![bare("w1"), member, bare("w2"), refused], vec![], Detail::Summary));
     }
@@ -342,7 +338,7 @@ mod tests {
     /// Text from a node can't produce a line that looks like kbootstrap's own.
     #[test]
     fn newlines_in_text_from_nodes_stay_below_their_step() {
-        let refusal = Refusal { reason: "bad\nNothing to change.".into(), hint: "look".into() };
+        let refusal = Refusal::new("bad\nNothing to change.", "look");
         let text = shown(vec![node("w1", vec![item("os.swap", Verdict::Refused(refusal))])], vec![], Detail::All);
         assert!(text.contains("\n      Nothing to change.\n"), "{text}");
     }

@@ -63,7 +63,7 @@ mod tests {
                 item("preflight.ports", "free ports", ports),
             ],
         };
-        let refusal = Refusal { reason: "6443 is in use\nby nginx".into(), hint: "stop it".into() };
+        let refusal = Refusal::new("6443 is in use\nby nginx", "stop it");
         let chains = vec![
             node("cp1", Verdict::Refused(refusal)),
             node("w1", Verdict::Satisfied),

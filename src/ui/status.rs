@@ -17,6 +17,28 @@ pub enum NodeState {
     Unknown,
 }
 
+/// Whether there is a cluster.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum ClusterState {
+    Live,
+    Absent,
+    HalfFormed,
+    #[default]
+    Unknown,
+}
+
+impl ClusterState {
+    /// Its name in text and in JSON.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Live => "live",
+            Self::Absent => "absent",
+            Self::HalfFormed => "half-formed",
+            Self::Unknown => "unknown",
+        }
+    }
+}
+
 /// One row of the table.
 #[derive(Clone, Debug, Default)]
 pub struct NodeStatus {
@@ -50,8 +72,7 @@ pub struct Status {
     pub cluster: String,
     /// The cluster's random ID, if it has one.
     pub id: Option<String>,
-    /// `live`, `absent`, `half-formed`, `unknown`.
-    pub state: &'static str,
+    pub state: ClusterState,
     /// Why it isn't live.
     pub reason: Option<String>,
     /// The API server's version.
@@ -65,7 +86,7 @@ pub struct Status {
 impl Status {
     /// Whether the cluster is running and every condition holds.
     pub fn is_healthy(&self) -> bool {
-        self.state == "live" && self.conditions.iter().all(|condition| condition.holds)
+        self.state == ClusterState::Live && self.conditions.iter().all(|condition| condition.holds)
     }
 }
 
@@ -91,7 +112,7 @@ fn head(status: &Status, paint: Paint) -> String {
     let version = status.version.as_deref().map(|version| format!(", Kubernetes {version}")).unwrap_or_default();
     let id = status.id.as_deref().map(|id| paint.dim(format!("  {id}"))).unwrap_or_default();
     let reason = status.reason.as_deref().map(|reason| format!("  {}\n", indented(reason, 2))).unwrap_or_default();
-    format!("{}: {}{version}{id}\n{reason}", paint.bold(&status.cluster), status.state)
+    format!("{}: {}{version}{id}\n{reason}", paint.bold(&status.cluster), status.state.as_str())
 }
 
 fn nodes(status: &Status, paint: Paint) -> String {
@@ -175,7 +196,7 @@ mod tests {
         let all = Status {
             cluster: "lab".into(),
             id: Some("00ff".into()),
-            state: "live",
+            state: ClusterState::Live,
             version: Some("v1.30.14".into()),
             nodes: vec![
                 cp1,
@@ -199,7 +220,7 @@ mod tests {
     fn absent_cluster_has_a_reason() {
         let absent = Status {
             cluster: "lab".into(),
-            state: "absent",
+            state: ClusterState::Absent,
             reason: Some("no control plane carries cluster state".into()),
             ..Status::default()
         };

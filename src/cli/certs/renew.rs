@@ -91,10 +91,10 @@ fn still_valid(cluster: &Cluster, observations: &BTreeMap<NodeName, Observation>
     if rows.is_empty() || rows.iter().any(|row| row.expired || row.until.is_none()) {
         return None;
     }
-    let refusal = Refusal {
-        reason: format!("the cluster doesn't answer, but no certificate has expired: {reason}"),
-        hint: "find out why first: kbootstrap status".to_owned(),
-    };
+    let refusal = Refusal::new(
+        format!("the cluster doesn't answer, but no certificate has expired: {reason}"),
+        "find out why first: kbootstrap status",
+    );
     let item = Item::new(
         StepId::new("renew.preflight"),
         "the cluster is down because of expired certificates",

@@ -17,7 +17,7 @@ if [ ! -e "$kb_batch/out" ]; then
   mkdir -p "$kb_batch.new/in"
   kb_create
   [ "$(kb_sum)" = "$kb_digest  -" ] || {
-    echo "$kb_nonce refused the files arrived altered"
+    echo "$kb_nonce refused $kb_altered"
     exit 0
   }
   mv "$kb_batch.new" "$kb_batch"

@@ -37,7 +37,7 @@ use crate::{
         node::NodeSpec,
         observe::{Observation, Seen, facts},
         op::Op,
-        plan::{Chain, Change, Gate, Item, Notice, Owner, Plan, Verdict},
+        plan::{Chain, Change, Gate, Item, Notice, Owner, Plan, Refusal, Verdict},
         rolling::HealthSource,
         step::{Action, Step, StepKind},
     },
@@ -134,20 +134,21 @@ fn without_newcomer(end: &ClusterSpec, input: &Input<'_>) -> ClusterSpec {
 }
 
 fn without_a_cluster(cluster: &Cluster) -> Plan {
-    let (reason, hint) = match cluster {
-        Cluster::HalfFormed { node, reason } => {
-            (format!("the cluster isn't completely created: {node}: {reason}"), "finish that first: `kbootstrap up`")
-        }
-        Cluster::Unknown { reason } => (
+    let refusal = match cluster {
+        Cluster::HalfFormed { node, reason } => Refusal::new(
+            format!("the cluster isn't completely created: {node}: {reason}"),
+            "finish that first: `kbootstrap up`",
+        ),
+        Cluster::Unknown { reason } => Refusal::unknown_state(
             format!("the cluster's state is unknown: {reason}"),
             "bring the control planes back first. `kbootstrap status` shows them",
         ),
-        Cluster::Absent | Cluster::Live(_) => (
-            "no control plane of the inventory has a cluster".to_owned(),
+        Cluster::Absent | Cluster::Live(_) => Refusal::new(
+            "no control plane of the inventory has a cluster",
             "to create one, set `layout = \"service\"` in [etcd] and run `kbootstrap up`",
         ),
     };
-    let items = vec![item("convert.cluster", "the cluster is running", op::refused(reason, hint))];
+    let items = vec![item("convert.cluster", "the cluster is running", Verdict::Refused(refusal))];
     Plan {
         chains: vec![Chain { owner: Owner::Cluster, items }],
         // Most likely an API server that has just started.

@@ -200,7 +200,7 @@ fn no_fixed_key_can_be_changed() {
         }
         let conflicts = running.conflicts();
         assert_eq!(conflicts.iter().map(|conflict| conflict.key).collect::<Vec<_>>(), [key.path]);
-        let Refusal { reason, hint } = &conflicts[0].refusal;
+        let Refusal { reason, hint, .. } = &conflicts[0].refusal;
         assert!(reason.contains(value), "the running value is named: {reason}");
         assert!(hint.contains(value), "the way out names it: {hint}");
         let plan = refuse(conflicts, Vec::new());

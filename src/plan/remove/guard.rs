@@ -91,9 +91,11 @@ fn who_answers(view: &View<'_>) -> Option<Refusal> {
 /// Refuses if the cluster still hears from a node that is declared dead.
 fn lives(view: &View<'_>) -> Option<Refusal> {
     let name = &view.leaving.node.name;
-    view.node.filter(|node| node.ready).map(|_| Refusal {
-        reason: format!("{name} doesn't answer here, but the cluster reports it as Ready, so it's running"),
-        hint: "find out why it can't be reached. A running machine can't be removed with --dead".to_owned(),
+    view.node.filter(|node| node.ready).map(|_| {
+        Refusal::new(
+            format!("{name} doesn't answer here, but the cluster reports it as Ready, so it's running"),
+            "find out why it can't be reached. A running machine can't be removed with --dead",
+        )
     })
 }
 

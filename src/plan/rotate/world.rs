@@ -49,11 +49,11 @@ impl<'a> World<'a> {
     pub fn of(input: &'a Input<'a>) -> Result<Self, Vec<Chain>> {
         let base = &input.base;
         let Cluster::Live(live) = base.cluster else {
-            let why = match base.cluster {
-                Cluster::Unknown { reason } => reason.clone(),
-                _ => "there is no cluster yet".to_owned(),
+            let hint = "`kbootstrap status` shows what is wrong";
+            let refusal = match base.cluster {
+                Cluster::Unknown { reason } => Refusal::unknown_state(reason, hint),
+                _ => Refusal::new("there is no cluster yet", hint),
             };
-            let refusal = Refusal::new(why, "`kbootstrap status` shows what is wrong");
             return Err(vec![refused(Owner::Cluster, vec![refusal])]);
         };
         let (mut nodes, mut unknown) = (Vec::new(), Vec::new());

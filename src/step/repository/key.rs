@@ -162,7 +162,7 @@ impl<'a> Copies<'a> {
                     self.other_ways()
                 ),
             ),
-            Err(Refusal { reason, hint }) => (reason, hint),
+            Err(Refusal { reason, hint, .. }) => (reason, hint),
         };
         Some(Notice { node: None, text, hint: Some(hint) })
     }

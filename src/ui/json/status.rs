@@ -60,7 +60,7 @@ pub fn status(status: &ui::Status) -> Document<'_> {
         schema: "kbootstrap.status/v1",
         cluster: &status.cluster,
         id: status.id.as_deref(),
-        state: status.state,
+        state: status.state.as_str(),
         reason: status.reason.as_deref(),
         kubernetes: status.version.as_deref(),
         healthy: status.is_healthy(),
@@ -115,7 +115,7 @@ mod tests {
         };
         let all = ui::Status {
             cluster: "lab".into(),
-            state: "live",
+            state: ui::ClusterState::Live,
             version: Some("v1.30.14".into()),
             nodes: vec![cp1],
             conditions: vec![Condition { name: "etcd", holds: true, detail: "1 voter".into() }],

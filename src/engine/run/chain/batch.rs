@@ -45,7 +45,7 @@ impl Walk<'_> {
         self.run.locks.keep(node, &link).await.map_err(|error| self.unlocked(first, first_op, &error))?;
         let (mut end, mut at) = self.batch(node, &link, &ops, &plain, inputs.clone()).await;
         // If a connection hangs, the node may notice a lost lock before this machine does.
-        if matches!(&end, Err(BatchError::Refused(why)) if why == NOT_LOCKED) {
+        if matches!(end, Err(BatchError::NotLocked)) {
             self.run.locks.regain(node, &link).await.map_err(|error| self.unlocked(first, first_op, &error))?;
             (end, at) = self.batch(node, &link, &ops, &plain, inputs).await;
         }
@@ -54,6 +54,9 @@ impl Walk<'_> {
             BatchError::Op(failure) => {
                 let (item, op) = ops.get(failure.op).copied().unwrap_or((first, first_op));
                 End::Failed(self.failure(item, op, failure.cause, failure.tail, None))
+            }
+            BatchError::NotLocked => {
+                End::Failed(self.failure(first, first_op, NOT_LOCKED.to_owned(), Vec::new(), None))
             }
             BatchError::Refused(why) => End::Failed(self.failure(first, first_op, why, Vec::new(), None)),
             BatchError::Gone { done } => {

@@ -1,5 +1,6 @@
 //! Runs whole changes against fake nodes. The modules below run real workflows.
 
+mod gates;
 mod nodes;
 mod restore;
 mod simulation;
@@ -51,8 +52,6 @@ use crate::{
         fake::{FakeConnector, FakeNode, says},
     },
 };
-
-mod gates;
 
 /// An operator that records all messages.
 #[derive(Default)]

@@ -232,7 +232,7 @@ mod tests {
     #[test]
     fn a_warning_leaves_the_cluster_healthy() {
         let warning = Notice { node: None, text: "it expires".into(), hint: Some("renew it".into()) };
-        let all = Status { state: "live", warnings: vec![warning], ..Status::default() };
+        let all = Status { state: ClusterState::Live, warnings: vec![warning], ..Status::default() };
         assert!(status(&all, Paint { colour: false }).ends_with("WARN  it expires\n      hint: renew it\n"));
         assert!(all.is_healthy());
     }

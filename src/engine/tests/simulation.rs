@@ -28,7 +28,7 @@ use crate::{
     inventory::Draft,
     model::{
         cluster::ClusterSpec,
-        drain::NodePod,
+        drain::{NodePod, NodeVolume},
         facts::{ClusterIdentity, Etcd, EtcdMember, Kubernetes},
         live::{Cluster, Live, LiveNode, PodSeen, Rollout},
         mode::Mode,
@@ -441,6 +441,10 @@ impl Backend for Shared {
 
     fn pods<'a>(&'a self, _: &'a Desired, _: &'a Survey, node: &'a NodeName) -> Asking<'a, Vec<NodePod>> {
         std::future::ready(Ok(self.lock().pods.get(node).cloned().unwrap_or_default())).boxed_local()
+    }
+
+    fn volumes<'a>(&'a self, _: &'a Desired, _: &'a Survey, _: &'a NodeName) -> Asking<'a, Vec<NodeVolume>> {
+        async { Ok(Vec::new()) }.boxed_local()
     }
 
     fn ops(&self, _: &Desired, _: Setup) -> Arc<dyn Ops> {

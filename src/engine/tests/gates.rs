@@ -14,8 +14,12 @@ fn turn() -> Gate {
 /// Runs a plan in which nodes fail, and returns whether the cluster's chain got past this gate.
 async fn is_passed(gate: Gate, mut plan: Plan) -> bool {
     let waits = Item { waits: vec![gate], ..item("cluster.test", Verdict::Satisfied) };
+    let runs =
+        |name: &str| plan.chains.iter().any(|chain| chain.owner.to_string() == name && chain.unknown().is_none());
+    let mut nodes = vec![if runs("cp1") { failing("cp1") } else { locked("cp1") }];
+    nodes.extend(runs("w1").then(|| failing("w1")));
     plan.chains.push(Chain { owner: Owner::Cluster, items: vec![waits] });
-    let world = World::new([failing("cp1"), failing("w1")], (0..3).map(|_| (live(), plan.clone())));
+    let world = World::new(nodes, (0..3).map(|_| (live(), plan.clone())));
     let operator = Recorder::default();
     assert_ne!(world.run(&operator).await.unwrap(), ExitStatus::Done);
     let events = operator.events.lock().unwrap();

@@ -83,6 +83,9 @@ fn upgrade() {
         let mut spec = shape(random);
         spec.release = release(NEW);
         let mut world = World::running(spec.clone(), random, 0.03, 0.5);
+        // Otherwise its init would be unfinished.
+        world.live().coredns = Some(Default::default());
+        world.live().daemon_sets.insert("kube-system/kube-proxy".into(), Default::default());
         let served = random.random_bool(0.4);
         for node in &spec.nodes {
             let servers = if served || random.random_bool(0.2) { NEW } else { OLD };
@@ -186,7 +189,8 @@ fn etcd_convert() {
 
 #[test]
 fn secrets_rotate_key() {
-    let files: [&[&str]; 5] = [&[K1], &[K1], &[K1, K2], &[K2, K1], &[K2]];
+    let files: [&[&str]; 5] =
+        [&[K1, "identity"], &[K1, "identity"], &[K1, K2, "identity"], &[K2, K1, "identity"], &[K2, "identity"]];
     all_pass(80, |random| {
         let mut world = running(random, 0.05, 0.0);
         let from = random.random_range(0..4);

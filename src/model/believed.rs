@@ -99,7 +99,7 @@ mod tests {
             let leaders: Vec<_> = etcd(&spec(), None, facts()).iter().map(|etcd| etcd.leader.clone()).collect();
             (leaders, restoring(&spec(), None, facts()).cloned())
         };
-        assert_eq!(believed(&all), (vec![Some("1".into()), None], None));
+        assert_eq!(believed(&all), (vec![Some("1".into())], None));
         all[1].1.kubernetes.restoring = true;
         assert_eq!(believed(&all).1, Some(name("cp2")));
     }

@@ -2,7 +2,10 @@
 
 use super::etcd_guard;
 use crate::{
-    model::{etcd::EtcdLayout, op::Op},
+    model::{
+        etcd::EtcdLayout,
+        op::{Excuse, Op},
+    },
     render::etcd::credentials,
     shell,
     step::{Context, op},
@@ -22,7 +25,7 @@ pub fn defragment(is_full: bool) -> Op {
     );
     let script = EtcdLayout::credentials() + "\n" + &call;
     let op = op::node("etcd.defragment", "defragment etcd's data file", script, DEFRAGMENT_S);
-    if is_full { op.stops_member() } else { etcd_guard::guarded(op) }
+    if is_full { op.excused(Excuse::Repair) } else { etcd_guard::guarded(op) }
 }
 
 /// Deletes all old revisions. The API server itself deletes those older than five minutes every five minutes, but it

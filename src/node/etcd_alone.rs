@@ -22,8 +22,8 @@ pub fn functions(context: &Context<'_>) -> String {
 
 /// The [`functions`], with the programs of the wanted image.
 pub fn of_image(context: &Context<'_>) -> String {
-    let image = shell::quote(&images::of_component(context.spec, Component::Etcd).to_string());
-    format!("{}kb_mount_image {image}\nkb_bin=$kb_root/usr/local/bin\n", functions(context))
+    let image = images::of_component(context.spec, Component::Etcd);
+    functions(context) + &shell::file(include_str!("etcd_alone/image.sh"), &[("kb_image", &image)]) + "\n"
 }
 
 /// Shell code that creates an empty etcd.

@@ -33,7 +33,7 @@ pub fn functions() -> String {
 
 /// Shell code that ends the script unless the member may stop.
 pub fn guard() -> String {
-    functions() + "kb_etcd_guard\n"
+    [&functions(), "kb_etcd_guard", ""].join("\n")
 }
 
 /// Makes an op that stops the member right away start with the guard, and declares that to the plan check.

@@ -32,8 +32,6 @@ pub fn recover(context: &Context<'_>) -> Op {
         ],
     );
     let script = [
-        // An IPv6 address in brackets would be a pattern.
-        "set -f\n".to_owned(),
         etcd_guard::functions(),
         etcd_member::variables(),
         etcd_alone::functions(context),

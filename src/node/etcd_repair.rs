@@ -61,12 +61,9 @@ pub(super) fn of_pod(context: &Context<'_>) -> Option<Change> {
         }
         // kubeadm would write another version of etcd.
         (Err(why), Trouble::Stopped | Trouble::Crashes(_)) if upgrade::has_wanted_kubeadm(context) => {
-            let write = [
-                renew::no_token(),
-                init::config_file(context),
-                format!("kb_new_aside -etcd\ncp -p {} \"$kb_aside/\"", Component::Etcd.manifest()),
-                "kb_quietly kubeadm init phase etcd local --config \"$KB_IN/kubeadm.yaml\"\nkb_flush".to_owned(),
-            ];
+            let write =
+                shell::file(include_str!("etcd_repair/write.sh"), &[("kb_manifest", &Component::Etcd.manifest())]);
+            let write = [renew::no_token(), init::config_file(context), write];
             let diff = vec![format!("~ {}: written again, because it isn't valid: {why}", Component::Etcd.manifest())];
             Some(Change { diff, ..start_pod(&write.join("\n")) })
         }

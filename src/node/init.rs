@@ -186,7 +186,7 @@ mod tests {
         let at = |word: &str| text.find(word).unwrap_or_else(|| panic!("no {word:?} in {text}"));
         assert!(at("already has a cluster") < at("snapshot restore"), "never overwrites other data");
         assert!(
-            at("cp1=https://10.0.0.11:2380") < at("kubeadm init --config")
+            at("kb_peer=https://10.0.0.11:2380") < at("kubeadm init --config")
                 && at("kubeadm init --config") < at("delete \"$kb_node\"")
         );
         // Flannel restarts only after the old nodes are deleted, so that it doesn't read them again.

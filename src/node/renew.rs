@@ -4,7 +4,7 @@ use super::{etcd_client, etcd_guard, init, join, kubelet, rotate, upgrade};
 use crate::{
     model::{
         etcd::EtcdLayout,
-        op::{Late, Op},
+        op::{Excuse, Late, Op},
     },
     render::static_pods::Component,
     shell,
@@ -64,6 +64,19 @@ pub fn credentials(late: Late) -> Op {
 
 /// Restarts the components of a control plane one at a time, and waits until each is healthy with its new certificates.
 pub fn servers(context: &Context<'_>) -> Op {
+    match context.spec.etcd {
+        EtcdLayout::Stacked => etcd_guard::guarded(restart(context)),
+        EtcdLayout::Service => restart(context).needs_turn(),
+    }
+}
+
+/// The same on all control planes at once. If all certificates have expired, no etcd member is healthy until most have
+/// restarted.
+pub fn servers_at_once(context: &Context<'_>) -> Op {
+    restart(context).excused(Excuse::Repair)
+}
+
+fn restart(context: &Context<'_>) -> Op {
     let healthy = |component: Component| {
         let name = format!("kb_healthy_{}", component.name().replace('-', "_"));
         shell::function(&name, &super::static_pods::well(component))
@@ -75,13 +88,7 @@ pub fn servers(context: &Context<'_>) -> Op {
         &[("kb_layout", &context.spec.etcd), ("kb_client_certificate", &certificate), ("kb_client_key", &key)],
     );
     let what = "restart etcd and the API server with their new certificates";
-    let op = op::node("servers.restart", what, healthy + &restart, RESTART_S).needs_turn();
-    match (context.spec.etcd, context.live()) {
-        (EtcdLayout::Stacked, Some(_)) => etcd_guard::guarded(op),
-        // If all certificates have expired, no member is healthy until most have restarted.
-        (EtcdLayout::Stacked, None) => op.stops_member(),
-        (EtcdLayout::Service, _) => op,
-    }
+    op::node("servers.restart", what, healthy + &restart, RESTART_S)
 }
 
 #[cfg(test)]

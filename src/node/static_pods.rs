@@ -413,12 +413,11 @@ mod tests {
         let mut world = world();
         let text = manifest(&world, Component::Etcd, |words| {
             words.push("--quota-backend-bytes=1".into());
-            words.push("--initial-cluster-state=existing".into());
         });
         world.file(&Component::Etcd.manifest(), &text);
         let repair = change(world.judge("cp2", judge));
         assert_eq!(repair.diff, ["- etcd --quota-backend-bytes=1"]);
-        assert_eq!(kinds(&repair), ["static-pod.write", "etcd.settle"]);
+        assert_eq!(kinds(&repair), ["static-pod.write"]);
         assert!(script(&repair, 0).contains("--initial-cluster-state=existing"));
         assert!(script(&repair, 0).contains("transfer-leadership"));
     }

@@ -17,7 +17,7 @@ use crate::{
         name::NodeName,
         node::NodeSpec,
         observe::Observation,
-        op::{Excuse, Late},
+        op::Late,
         plan::{Chain, Change, Gate, Item, Notice, Owner, Plan, Verdict},
         rolling::HealthSource,
     },
@@ -116,8 +116,7 @@ fn items(context: &Context<'_>, found: Found<'_>, lives: bool) -> Vec<Item> {
             change("~ its kubelet's certificate", ops, None),
         ));
     }
-    let servers = renew::servers(context);
-    let ops = vec![if lives { servers } else { servers.excused(Excuse::Repair) }, renew::end()];
+    let ops = vec![if lives { renew::servers(context) } else { renew::servers_at_once(context) }, renew::end()];
     let diff = "~ restart etcd, API server, controller manager and scheduler";
     let service = context.spec.etcd == EtcdLayout::Service;
     if !lives {

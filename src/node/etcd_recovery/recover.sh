@@ -1,6 +1,8 @@
 # Makes this machine's etcd member the only one of a new etcd, with the data that it has. Works on a copy, and keeps another.
 # The generated function kb_from_snapshot replaces the member's data by the snapshot in $kb_work.
 kb_find_credentials
+# An IPv6 address in brackets would be a pattern.
+set -f
 for kb_url in "$kb_own_member" $kb_other_urls; do
   # A member that has lost its data and runs alone has a quorum too, but doesn't list this one.
   case $(kb_agreed "$kb_url") in

@@ -73,7 +73,8 @@ fn rolling(nodes: usize, impact: Impact) -> Plan {
 
 #[track_caller]
 fn fault(impact: Impact, damage: impl FnOnce(&mut [Chain])) -> String {
-    let mut plan = passed(rolling(100, impact));
+    let mut plan = rolling(100, impact);
+    check(&plan).unwrap();
     damage(&mut plan.chains);
     check(&plan).unwrap_err().to_string()
 }

@@ -5,7 +5,7 @@ mod machine;
 use std::{
     collections::BTreeSet,
     ffi::OsStr,
-    fs::{self, File},
+    fs::File,
     io::Write,
     path::{Path, PathBuf},
 };
@@ -21,6 +21,7 @@ use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
     gather::{self, Ask, Target},
+    input,
     inventory::{self, Count, Login, NewInventory, NewMachine, Places},
     model::{
         facts::Facts,
@@ -89,7 +90,7 @@ impl Init {
             return Err(error.hint("edit it, or write another file with --inventory").into());
         }
         let mut new = self.given()?;
-        let mut warnings = new.notes.clone();
+        let mut warnings = Vec::from_iter(new.notes.clone());
         if !new.has_roles() {
             warnings.extend(self.propose(&mut new).await?);
         }
@@ -250,8 +251,16 @@ fn with_options(remedy: &Remedy, machines: &[Machine]) -> String {
 /// Translates the file of another tool.
 fn import(tool: &str, file: &str) -> Result<NewInventory, Error> {
     let failed = || Error::new(format!("import {file}")).exit(ExitStatus::Usage);
-    let text = fs::read_to_string(if file == "-" { "/dev/stdin" } else { file }).map_err(|why| failed().cause(why))?;
-    inventory::import(tool, &text).map_err(|why| {
+    let path = Path::new(if file == "-" { "/dev/stdin" } else { file });
+    let text = input::text(path, input::GENERATED).map_err(|why| {
+        let hint = if path.is_dir() { "pass the file in it that lists the machines" } else { why.way_out() };
+        failed().cause(why).hint(hint)
+    })?;
+    let variables =
+        std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    let around =
+        inventory::Surroundings { folder: path.parent().filter(|_| file != "-"), variables: variables.collect() };
+    inventory::import(tool, &text, &around).map_err(|why| {
         let error = failed().cause(why.message());
         match why.way_out() {
             Some(hint) => error.hint(hint),

@@ -28,6 +28,7 @@ use crate::model::s3::{S3Spec, S3Word};
 pub fn cluster(document: &Document<'_>, raw: raw::Inventory) -> Option<ClusterSpec> {
     let logins = Logins { document, shared: &raw.ssh, config: &raw.ssh_config, known_hosts: &raw.default_known_hosts };
     let nodes: Option<Vec<NodeSpec>> = raw.nodes.into_iter().map(|one| node(one, &logins)).collect();
+    raw.ssh_config.warnings().iter().for_each(|warning| tracing::warn!("{warning}"));
     let given = raw.cluster;
     let mut spec = ClusterSpec::new(given.name?.value, given.kubernetes?.value, nodes?);
     if !given.pod_cidrs.is_empty() {

@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 
 pub use draft::Draft;
 pub use edit::NewNode;
-pub use import::import;
+pub use import::{Surroundings, import};
 pub use new::{Login, NewInventory, NewMachine};
 pub use version::{pin_version, set_version};
 

@@ -1,5 +1,6 @@
 //! The text of a new inventory, with comments for people who see their first one. Pure.
 
+use indexmap::IndexSet;
 use toml_edit::{InlineTable, Value};
 
 use crate::model::version::KubeVersion;
@@ -11,7 +12,7 @@ pub struct NewInventory {
     pub name: Option<String>,
     pub machines: Vec<NewMachine>,
     /// What to check or to add by hand. Each becomes a comment.
-    pub notes: Vec<String>,
+    pub notes: IndexSet<String>,
 }
 
 /// One node.
@@ -33,7 +34,9 @@ pub struct Login {
     pub port: Option<u16>,
     /// A private key file.
     pub key: Option<String>,
-    /// Jump hosts, separated by commas.
+    /// Key files to try after that one.
+    pub more_keys: IndexSet<String>,
+    /// Jump hosts, separated by commas. Empty for a direct connection.
     pub jump: Option<String>,
     /// Whether sudo asks for a password.
     pub sudo_password: bool,
@@ -49,9 +52,7 @@ const PLATFORM: &str = "
 impl NewInventory {
     /// Adds a note, once.
     pub fn note(&mut self, note: String) {
-        if !self.notes.contains(&note) {
-            self.notes.push(note);
-        }
+        self.notes.insert(note);
     }
 
     /// Whether any machine has a role.
@@ -101,6 +102,12 @@ fn line(key: &str, value: impl Into<Value>, comment: &str) -> String {
     if comment.is_empty() { format!("{pair}\n") } else { format!("{pair:<24} # {comment}\n") }
 }
 
+/// A single value, or else a list.
+fn one_or_more<'a>(values: impl Iterator<Item = &'a str>) -> Value {
+    let values: Vec<&str> = values.collect();
+    if let [one] = values[..] { one.into() } else { values.into_iter().collect() }
+}
+
 impl NewMachine {
     /// Its line in the list of nodes. `shared` is in `[ssh]`.
     fn table(&self, shared: &Login) -> InlineTable {
@@ -123,7 +130,8 @@ impl Login {
         let common = |shared: Self, other: Self| Self {
             user: shared.user.filter(|user| other.user.as_ref() == Some(user)),
             port: shared.port.filter(|port| other.port == Some(*port)),
-            key: shared.key.filter(|key| other.key.as_ref() == Some(key)),
+            key: shared.key.filter(|key| other.key.as_ref() == Some(key) && other.more_keys == shared.more_keys),
+            more_keys: shared.more_keys,
             jump: shared.jump.filter(|jump| other.jump.as_ref() == Some(jump)),
             sudo_password: shared.sudo_password && other.sudo_password,
         };
@@ -140,8 +148,8 @@ impl Login {
         let pairs = [
             ("user", user.map(Value::from)),
             ("port", port.map(|port| Value::from(i64::from(port)))),
-            ("key", key.map(Value::from)),
-            ("jump", jump.map(|jump| if jump.contains(',') { jump.split(',').collect() } else { jump.into() })),
+            ("key", key.map(|key| one_or_more([key].into_iter().chain(self.more_keys.iter().map(String::as_str))))),
+            ("jump", jump.map(|jump| one_or_more(jump.split_terminator(',')))),
             ("sudo", (self.sudo_password && !shared.sudo_password).then(|| "password".into())),
         ];
         pairs.into_iter().filter_map(|(key, value)| Some((key, value?)))

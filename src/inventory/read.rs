@@ -21,7 +21,7 @@ pub fn inventory(document: &Document<'_>, places: &Places) -> Inventory {
     let is_filled = |table: &Table<'_>| !table.entries().is_empty();
     let mut raw = Inventory {
         default_known_hosts: places.home.as_deref().map(ssh::known_hosts).unwrap_or_default(),
-        ssh_config: places.home.as_deref().map(SshConfig::load).unwrap_or_default(),
+        ssh_config: ssh_config(document, places),
         endpoint: cluster.as_mut().and_then(|table| table.table("endpoint")).map(tables::endpoint).unwrap_or_default(),
         cluster: cluster.map(|table| tables::cluster(table, places)).unwrap_or_default(),
         ssh: root.table("ssh").map(|table| ssh::settings(table, places)).unwrap_or_default(),
@@ -57,4 +57,10 @@ pub fn inventory(document: &Document<'_>, places: &Places) -> Inventory {
     }
     root.finish(elsewhere);
     raw
+}
+
+fn ssh_config(document: &Document<'_>, places: &Places) -> SshConfig {
+    let loaded = places.home.as_deref().map(SshConfig::load).transpose();
+    let loaded = loaded.inspect_err(|why| document.push(Problem::whole(why.message()).maybe_hint(why.way_out())));
+    loaded.ok().flatten().unwrap_or_default()
 }

@@ -1,5 +1,7 @@
 //! Jump hosts as written in an inventory.
 
+use std::fmt;
+use std::net::SocketAddr;
 use std::num::NonZeroU16;
 use std::str::FromStr;
 
@@ -33,7 +35,18 @@ impl FromStr for JumpHost {
             Some(Ok(port)) => Some(port.get()),
             Some(Err(_)) => return Err(wrong(format!("`{}` has an invalid port", text.escape_debug()))),
         };
-        Ok(Self { user: user.map(UserName::new).transpose()?, host: host.parse()?, port })
+        Ok(Self { user: user.map(UserName::new).transpose()?, host: Host::or_alias(host)?, port })
+    }
+}
+
+impl fmt::Display for JumpHost {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let user = self.user.as_ref().map(|user| format!("{user}@")).unwrap_or_default();
+        match (&self.host, self.port) {
+            (Host::Ip(ip), Some(port)) => write!(f, "{user}{}", SocketAddr::new(*ip, port)),
+            (host, Some(port)) => write!(f, "{user}{host}:{port}"),
+            (host, None) => write!(f, "{user}{host}"),
+        }
     }
 }
 

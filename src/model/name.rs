@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use super::invalid::{Invalid, checked_text, serde_as_text};
+use super::invalid::{Invalid, checked_text};
 
 /// The longest DNS label, and the longest label value in Kubernetes (node names are also values of `kubernetes.io/hostname`).
 const LABEL: usize = 63;
@@ -105,15 +105,63 @@ pub enum Host {
     Ip(IpAddr),
     /// A DNS name, resolved on use.
     Name(DnsName),
+    /// A name that only `~/.ssh/config` can give a meaning. Only [`Host::or_alias`] makes one.
+    Alias(Alias),
 }
-serde_as_text!(Host);
+
+/// A name for `Host` in `~/.ssh/config` that isn't a DNS name, such as `lab_gate`, `CP1` or `236`.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Alias(String);
+
+/// A host to log in to: unlike a [`Host`], it can be parsed from an alias.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Destination(pub Host);
+
+impl std::str::FromStr for Destination {
+    type Err = Invalid;
+    fn from_str(text: &str) -> Result<Self, Invalid> {
+        Host::or_alias(text).map(Self)
+    }
+}
+
+impl serde::Serialize for Host {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> serde::Deserialize<'de> for Host {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Self::or_alias(&String::deserialize(deserializer)?).map_err(serde::de::Error::custom)
+    }
+}
 
 impl Host {
+    /// Parses an IP, a DNS name or an alias.
+    ///
+    /// # Errors
+    /// The text is none of them.
+    pub fn or_alias(text: &str) -> Result<Self, Invalid> {
+        let is_letter = |c: char| c.is_ascii_alphanumeric() || c == '_';
+        let is_wrong_ip = text.contains('.') && text.chars().all(|c| c.is_ascii_digit() || c == '.');
+        let fits = text.starts_with(is_letter)
+            && text.ends_with(is_letter)
+            && text.chars().all(|c| is_letter(c) || c == '-' || c == '.')
+            && text.len() <= NAME;
+        text.parse()
+            .or_else(|why| if fits && !is_wrong_ip { Ok(Self::Alias(Alias(text.to_owned()))) } else { Err(why) })
+    }
+
+    /// Whether it's an alias, which can't be in a certificate.
+    pub fn is_alias(&self) -> bool {
+        matches!(self, Self::Alias(_))
+    }
+
     /// The IP; `None` for a name.
     pub fn ip(&self) -> Option<IpAddr> {
         match self {
             Self::Ip(ip) => Some(*ip),
-            Self::Name(_) => None,
+            Self::Name(_) | Self::Alias(_) => None,
         }
     }
 }
@@ -123,6 +171,7 @@ impl std::fmt::Display for Host {
         match self {
             Self::Ip(ip) => f.pad(&ip.to_string()),
             Self::Name(name) => f.pad(name.as_str()),
+            Self::Alias(Alias(name)) => f.pad(name),
         }
     }
 }
@@ -268,6 +317,19 @@ mod tests {
         assert!(Email::new("ops+tls@example.com").is_ok());
         for bad in ["", "ops", "@example.com", "ops@", "ops@10.0.0.1", "o ps@example.com", "ops@example.com>"] {
             assert!(Email::new(bad).is_err(), "{bad:?}");
+        }
+    }
+
+    #[test]
+    fn aliases_are_accepted_only_where_they_are_asked_for() {
+        for text in ["lab_gate", "CP1", "236"] {
+            let alias = Host::or_alias(text).unwrap();
+            assert!(alias.is_alias() && alias.to_string() == text && text.parse::<Host>().is_err(), "{text}");
+            // Backups name the addresses of the control planes.
+            assert_eq!(serde_json::from_value::<Host>(serde_json::to_value(&alias).unwrap()).unwrap(), alias);
+        }
+        for bad in ["10.0.0.256", "-oProxyCommand", "a b", "a/b", "*", "a.", ""] {
+            assert!(Host::or_alias(bad).is_err(), "{bad:?}");
         }
     }
 

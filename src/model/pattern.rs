@@ -1,21 +1,30 @@
 //! Host patterns, as in known_hosts files and `~/.ssh/config`.
 
+/// Whether upper and lower case differ.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Case {
+    /// They differ.
+    Exact,
+    /// They are the same.
+    Any,
+}
+
 /// Whether a list of patterns means this host: at least one matches, and no negated one (`!pattern`) does.
-pub fn means<'a>(patterns: impl IntoIterator<Item = &'a [u8]>, host: &str) -> bool {
+pub fn means<'a>(patterns: impl IntoIterator<Item = &'a [u8]>, host: &str, case: Case) -> bool {
     let mut meant = false;
     for pattern in patterns {
         match pattern.strip_prefix(b"!") {
             // A negated pattern that matches excludes the host, whatever the other patterns are.
-            Some(negated) if matches(negated, host) => return false,
+            Some(negated) if matches(negated, host, case) => return false,
             Some(_) => {}
-            None => meant |= matches(pattern, host),
+            None => meant |= matches(pattern, host, case),
         }
     }
     meant
 }
 
-/// Whether a pattern with `*` and `?` matches the whole text, ignoring case.
-pub fn matches(pattern: &[u8], text: &str) -> bool {
+/// Whether a pattern with `*` and `?` matches the whole text.
+fn matches(pattern: &[u8], text: &str, case: Case) -> bool {
     let text = text.as_bytes();
     let (mut p, mut t) = (0, 0);
     // Where to continue after the last `*` if it has to match one more character.
@@ -26,7 +35,7 @@ pub fn matches(pattern: &[u8], text: &str) -> bool {
                 p += 1;
                 retry = Some((p, t));
             }
-            Some(c) if *c == b'?' || c.eq_ignore_ascii_case(&text[t]) => {
+            Some(c) if *c == b'?' || *c == text[t] || case == Case::Any && c.eq_ignore_ascii_case(&text[t]) => {
                 p += 1;
                 t += 1;
             }
@@ -50,7 +59,7 @@ mod tests {
 
     #[test]
     fn a_negated_pattern_excludes_a_host() {
-        let means = |patterns: &str, host| means(patterns.split(' ').map(str::as_bytes), host);
+        let means = |patterns: &str, host| means(patterns.split(' ').map(str::as_bytes), host, Case::Any);
         assert!(means("db* cp?", "cp1") && means("*.example !db.example", "cp1.example"));
         assert!(!means("cp?", "cp10") && !means("*.example !db.example", "db.example") && !means("!db", "cp1"));
     }
@@ -68,7 +77,7 @@ mod tests {
                     _ => false,
                 }
             }
-            prop_assert_eq!(matches(pattern.as_bytes(), &text), plain(pattern.as_bytes(), text.as_bytes()));
+            prop_assert_eq!(matches(pattern.as_bytes(), &text, Case::Exact), plain(pattern.as_bytes(), text.as_bytes()));
         }
     }
 }

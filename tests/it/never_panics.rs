@@ -23,7 +23,7 @@ fn check_playbook(text: &str) {
 
 /// Whatever another tool's file contains, the new inventory is TOML.
 fn check_import(tool: &str, text: &str) {
-    if let Ok(new) = import(tool, text) {
+    if let Ok(new) = import(tool, text, &kbootstrap::inventory::Surroundings::default()) {
         let text = new.text("lab", KubeVersion::new(30, 14));
         assert!(text.parse::<toml::Table>().is_ok(), "{text}");
     }

@@ -29,7 +29,7 @@ impl FromStr for Machine {
         };
         Ok(Self {
             user,
-            address: address.trim_start_matches('[').trim_end_matches(']').parse()?,
+            address: Host::or_alias(address.trim_start_matches('[').trim_end_matches(']'))?,
             port: port.map(number).transpose()?,
         })
     }

@@ -33,7 +33,7 @@ pub struct Add {
     name: Vec<NodeName>,
 
     /// Its address or host name for SSH
-    #[arg(long, value_name = "ADDRESS", required = true)]
+    #[arg(long, value_name = "ADDRESS", required = true, value_parser = Host::or_alias)]
     address: Vec<Host>,
 
     /// Its node IP, if other nodes don't reach it by --address; for dual-stack, two separated by a comma

@@ -31,7 +31,7 @@ pub struct Replace {
     name: NodeName,
 
     /// Address of the new machine for SSH; default: the old machine's address
-    #[arg(long, value_name = "ADDRESS")]
+    #[arg(long, value_name = "ADDRESS", value_parser = Host::or_alias)]
     address: Option<Host>,
 
     /// New node IP; for dual-stack, two separated by a comma

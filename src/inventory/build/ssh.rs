@@ -7,10 +7,9 @@ use std::path::PathBuf;
 use crate::diag::toml::{At, Document};
 use crate::diag::{Problem, Span};
 use crate::inventory::raw;
-use crate::inventory::ssh_config::SshConfig;
+use crate::inventory::ssh_config::{self, Given, Hop, SshConfig};
 use crate::model::access::{Jump, SshSettings, SudoMode};
 use crate::model::invalid::Invalid;
-use crate::model::jump::JumpHost;
 use crate::model::name::Host;
 use crate::model::ssh::Agent;
 
@@ -31,11 +30,12 @@ impl Logins<'_> {
     /// The host to connect to for this address, and how to log in there.
     pub fn node(&self, address: &At<Host>, own: raw::Ssh) -> (Host, SshSettings) {
         let given = own.or(self.shared);
-        let said = self.config.about(&address.value);
+        let port = given.port.and_then(|port| u16::try_from(port.value).ok());
+        let user = given.user.map(|user| user.value);
+        let said = self.config.about(&address.value, Given { user: user.as_ref(), port, way: given.jump.is_some() });
         let span = &address.span;
         let default = SshSettings::default();
-        let user = given.user.map(|user| user.value).or_else(|| self.sound(span, said.user)).unwrap_or(default.user);
-        let port = given.port.and_then(|port| u16::try_from(port.value).ok());
+        let user = user.or_else(|| self.sound(span, said.user)).unwrap_or(default.user);
         let agent = match (given.agent.map(|agent| agent.value), said.agent) {
             (Some(false), _) => Agent::Off,
             // The inventory overrides `IdentityAgent none`.
@@ -56,8 +56,9 @@ impl Logins<'_> {
             timeout: given.timeout.map_or(default.timeout, |timeout| timeout.value),
             jump: None,
         };
-        let hosts = given.jump.or_else(|| self.sound(span, said.jump)).unwrap_or_default();
-        let host = self.sound(span, said.host).unwrap_or_else(|| address.value.clone());
+        let hosts = given.jump.map(|hosts| hosts.into_iter().map(Hop::from).collect());
+        let hosts = hosts.or_else(|| self.sound(span, said.jump)).unwrap_or_default();
+        let host = self.host(span, &address.value, said.host);
         let expand = |paths| expand(paths, &address.value, &host, &ssh);
         let (keys, known_hosts) = (expand(said.keys), expand(said.known_hosts.unwrap_or_default()));
         // Jump hosts get the inventory's files, but not those that `~/.ssh/config` has for the node.
@@ -77,11 +78,12 @@ impl Logins<'_> {
 
     /// The last of these jump hosts, which leads to the node, with those before it. What nobody says about a jump host is as for
     /// the node, except for the port.
-    fn jump(&self, span: &Span, hosts: Vec<JumpHost>, node: &SshSettings, depth: usize) -> Option<Box<Jump>> {
+    fn jump(&self, span: &Span, hosts: Vec<Hop>, node: &SshSettings, depth: usize) -> Option<Box<Jump>> {
         let mut before = None;
-        for given in hosts {
-            let said = self.config.about(&given.host);
-            if before.is_none() && depth > 0 {
+        for Hop { to: given, keys, direct } in hosts {
+            let way = direct || before.is_some();
+            let said = self.config.about(&given.host, Given { user: given.user.as_ref(), port: given.port, way });
+            if !way && depth > 0 {
                 let hosts = self.sound(span, said.jump).unwrap_or_default();
                 before = self.jump(span, hosts, node, depth - 1);
             }
@@ -96,9 +98,10 @@ impl Logins<'_> {
                 jump: before,
                 ..node.clone()
             };
-            let host = self.sound(span, said.host).unwrap_or_else(|| given.host.clone());
-            if !said.keys.is_empty() {
-                ssh.keys = expand(said.keys, &given.host, &host, &ssh);
+            let host = self.host(span, &given.host, said.host);
+            let keys: Vec<PathBuf> = keys.iter().map(|key| self.config.file(key)).chain(said.keys).collect();
+            if !keys.is_empty() {
+                ssh.keys = expand(keys, &given.host, &host, &ssh);
             }
             if ssh.known_hosts.is_empty() {
                 let own = expand(said.known_hosts.unwrap_or_default(), &given.host, &host, &ssh);
@@ -107,6 +110,16 @@ impl Logins<'_> {
             before = Some(Box::new(Jump { host, ssh }));
         }
         before
+    }
+
+    /// The host to connect to for a name. Without a `HostName`, `ssh` looks up the name in lower case.
+    fn host(&self, span: &Span, name: &Host, said: Option<Result<Host, Invalid>>) -> Host {
+        let unknown = |_| {
+            Invalid::new(format!("`{name}` is not an IP or a DNS name, and ~/.ssh/config has no `HostName` for it"))
+                .hint(format!("write the machine's address, or add `Host {name}` with a `HostName` there"))
+        };
+        let host = said.unwrap_or_else(|| name.to_string().to_ascii_lowercase().parse().map_err(unknown));
+        self.sound(span, Some(host)).unwrap_or_else(|| name.clone())
     }
 
     /// A value from `~/.ssh/config`. If it can't be used, that is a problem of the node's address.
@@ -124,12 +137,9 @@ impl Logins<'_> {
 /// Replaces the tokens of ssh_config(5) that depend on the connection.
 fn expand(paths: Vec<PathBuf>, name: &Host, host: &Host, ssh: &SshSettings) -> Vec<PathBuf> {
     let alias = ssh.host_key_alias.as_ref().map_or_else(|| name.to_string(), ToString::to_string);
-    let tokens: [(&str, &dyn ToString); 5] =
-        [("%h", host), ("%k", &alias), ("%n", name), ("%p", &ssh.port), ("%r", &ssh.user)];
-    let part = |part: &str| {
-        tokens.iter().fold(part.to_owned(), |text, (token, value)| text.replace(token, &value.to_string()))
-    };
-    paths.iter().map(|path| path.to_string_lossy().split("%%").map(part).collect::<Vec<_>>().join("%").into()).collect()
+    let [host, name, port] = [host.to_string(), name.to_string(), ssh.port.to_string()];
+    let tokens = [('h', &*host), ('k', &*alias), ('n', &*name), ('p', &*port), ('r', ssh.user.as_str())];
+    paths.iter().map(|path| ssh_config::expand(&path.to_string_lossy(), &tokens).into()).collect()
 }
 
 #[cfg(test)]
@@ -235,12 +245,9 @@ mod tests {
     }
 
     #[test]
-    fn a_proxy_command_is_a_problem_only_where_it_is_needed() {
-        let config = "ProxyCommand nc -x proxy %h %p";
-        let why = login(config, "", "").unwrap_err();
-        assert!(why.contains("config:1: kbootstrap doesn't run the `ProxyCommand` for cp1"), "{why}");
-        assert!(why.contains("address = \"cp1\""), "{why}");
-        assert_eq!(route(config, "jump = []", ""), "root@cp1:22");
+    fn the_key_in_a_proxy_command_is_for_the_jump_host() {
+        let ssh = login("ProxyCommand ssh -i /gate -W %h:%p gate", "key = \"/node\"", "").unwrap().1;
+        assert_eq!((ssh.keys, ssh.jump.unwrap().ssh.keys), (vec!["/node".into()], vec!["/gate".into()]));
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use crate::diag::toml::{At, Document};
 use crate::diag::{Problem, Span};
 use crate::inventory::raw::{Inventory, Node};
+use crate::inventory::ssh_config::{Given, SshConfig};
 use crate::model::cluster::NodeMask;
 use crate::model::component::Component;
 use crate::model::net::{Cidr, Families, Family, HasFamily};
@@ -20,7 +21,7 @@ pub fn check(document: &Document<'_>, raw: &Inventory) {
     let pods = networks("pod-cidr", &raw.cluster.pod_cidrs, "10.244.0.0/16");
     let services = networks("service-cidr", &raw.cluster.service_cidrs, "10.96.0.0/12");
     for node in &raw.nodes {
-        reachable(document, node);
+        reachable(document, node, &raw.ssh_config);
     }
     let lists = [&raw.cluster.pod_cidrs, &raw.cluster.service_cidrs];
     let differ = lists.map(|list| families_differ(document, list));
@@ -116,12 +117,18 @@ fn apart(document: &Document<'_>, pods: &[Network], services: &[Network]) {
 }
 
 /// Every node needs an address that the other nodes can reach.
-fn reachable(document: &Document<'_>, node: &Node) {
+fn reachable(document: &Document<'_>, node: &Node, config: &SshConfig) {
     let ips = node.ips();
     if let (true, Some(address)) = (ips.is_empty() && !node.node_ip_given, &node.address) {
         let problem =
             Problem::at(address.span.clone(), format!("`{}` is a name, so the node also needs an IP", address.value));
-        document.push(problem.hint("add the IP that other nodes reach it by, such as `node-ip = \"10.0.0.11\"`"));
+        // `node-ip` is fixed, so it must not depend on a file that is different for each operator.
+        let host = config.about(&address.value, Given { way: true, ..Given::default() }).host;
+        let hint = match host.and_then(|host| host.ok()?.ip()).filter(|ip| !unusable(*ip)) {
+            Some(ip) => format!("if other nodes reach it at its `HostName` in ~/.ssh/config, add `node-ip = \"{ip}\"`"),
+            None => "add the IP that other nodes reach it by, such as `node-ip = \"10.0.0.11\"`".to_owned(),
+        };
+        document.push(problem.hint(hint));
     }
     for ip in ips.iter().filter(|ip| unusable(ip.value)) {
         let problem = Problem::at(ip.span.clone(), format!("other nodes can't reach this one at {}", ip.value));

@@ -1,235 +1,137 @@
-//! Ansible inventories with kubespray's groups, as INI or YAML.
+//! Ansible inventories with kubespray's groups. Each host becomes a node or a jump host, or gets a note.
+
+mod folders;
+mod hosts;
+mod ini;
+mod inventory;
+mod tree;
+mod vars;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::path::Path;
 
-use serde_yaml_ng::{Mapping, Value};
-
-use super::{RUNS_PODS, jump_host, note_rest, parse, take, take_port};
-use crate::inventory::new::{Login, NewInventory, NewMachine};
-use crate::inventory::ssh_config::{forwards_through, words};
+use self::folders::Folder;
+use self::inventory::Inventory;
+use super::{RUNS_PODS, add_jump_key, jump_host, value};
+use crate::inventory::new::{NewInventory, NewMachine};
 use crate::model::invalid::Invalid;
-
-/// How deep groups can be nested. It also ends the search if groups contain each other.
-const DEPTH: u8 = 8;
 
 /// kubespray's names of the groups, its former ones, and those of many tutorials.
 const CONTROL_PLANES: [&str; 5] = ["kube_control_plane", "kube-master", "masters", "master", "control_plane"];
-const WORKERS: [&str; 5] = ["kube_node", "kube-node", "workers", "worker", "nodes"];
+const WORKERS: [&str; 6] = ["kube_node", "kube-node", "workers", "worker", "nodes", "node"];
 
 /// kubespray connects through the host with this name, or in this group.
 const BASTION: &str = "bastion";
 
-/// An inventory in either format.
-#[derive(Default)]
-struct Inventory {
-    /// Hosts with their own variables, in the file's order.
-    hosts: Vec<(String, Mapping)>,
-    groups: BTreeMap<String, Group>,
-}
-
-#[derive(Default)]
-struct Group {
-    hosts: Vec<String>,
-    children: Vec<String>,
-    vars: Mapping,
-}
-
-/// Reads the hosts of the groups `kube_control_plane` and `kube_node`.
-pub fn read(text: &str) -> Result<NewInventory, Invalid> {
-    let mut all = Inventory::default();
-    // An INI file needs groups. In YAML, lines don't begin with a bracket.
-    if text.lines().any(|line| line.starts_with('[')) {
-        all.add_lines(text);
-    } else {
-        all.add_children(None, parse(text)?);
-    }
-    let mut new = NewInventory::default();
-    let is_bastion = |host: &str| host == BASTION || all.contains(BASTION, host, DEPTH);
-    let jump = all.hosts.iter().find(|(host, _)| is_bastion(host)).map(|(host, own)| {
-        let (address, login) = login(host, &mut all.vars(host, own));
-        jump_host(login.user, &address, login.port)
-    });
-    for (host, own) in all.hosts.iter().filter(|(host, _)| !is_bastion(host)) {
-        if host.contains('[') {
-            let why = Invalid::new(format!("`{}` is a range of hosts", host.escape_debug()));
-            return Err(why.hint("import the output of `ansible-inventory --list --yaml` instead"));
+/// Reads the hosts of the groups `kube_control_plane` and `kube_node`. `folder` has the file, if there is one.
+pub fn read(text: &str, folder: Option<&Path>) -> Result<NewInventory, Invalid> {
+    let (mut all, is_listed) = parse(text)?;
+    all.settle()?;
+    let mut new = NewInventory { notes: all.notes.drain(..).collect(), ..NewInventory::default() };
+    // `ansible-inventory --list` has read the folders already.
+    let base = folder.filter(|_| !is_listed);
+    let (mut group_vars, mut host_vars) = (Folder::open(base, "group_vars")?, Folder::open(base, "host_vars")?);
+    let mut bastion: Option<(&str, NewMachine)> = None;
+    let mut bastion_node = None;
+    // Most hosts have the same groups.
+    let mut known = BTreeMap::new();
+    for (name, host) in &all.hosts {
+        if !known.contains_key(&host.groups) {
+            known.insert(&host.groups, all.groups_of(name, host)?);
         }
-        let is_in = |group: &str| all.contains(group, host, DEPTH);
-        let role = match (CONTROL_PLANES.into_iter().any(is_in), WORKERS.into_iter().any(is_in)) {
-            (true, pods) => {
-                if pods {
-                    new.note(RUNS_PODS.to_owned());
-                }
-                "control-plane"
-            }
+        let groups = &known[&host.groups];
+        let is_in = |wanted: &[&str]| groups.iter().any(|group| wanted.contains(&all.name(*group)));
+        let role = match (is_in(&CONTROL_PLANES), is_in(&WORKERS)) {
+            (true, _) => "control-plane",
             (false, true) => "worker",
-            (false, false) => {
-                new.note(format!("{host} was not imported: it's neither in kube_control_plane nor in kube_node"));
-                continue;
-            }
+            (false, false) => "",
         };
-        if role == "worker" && is_in("etcd") {
-            new.note(format!("{host} is in the group etcd, but etcd will run on the control planes"));
+        let is_bastion = name == BASTION || is_in(&[BASTION]);
+        let is_jump = is_bastion && bastion.is_none();
+        if role.is_empty() && !is_jump {
+            let why = match is_bastion {
+                true => "only the first bastion is used",
+                false => "it's neither in kube_control_plane nor in kube_node",
+            };
+            new.note(format!("{name} was not imported: {why}"));
+            continue;
         }
-        let mut vars = all.vars(host, own);
-        let (address, mut login) = login(host, &mut vars);
-        login.jump = login.jump.or_else(|| jump.clone());
-        new.machines.push(NewMachine {
-            name: if host.parse::<IpAddr>().is_ok() { String::new() } else { host.clone() },
-            address,
-            role: role.to_owned(),
-            zone: None,
-            node_ip: take(&mut vars, "ip"),
-            login,
-        });
-        note_rest(&mut new, "", &vars);
+        // Ansible's order: groups in the inventory, groups in files, the host in the inventory, the host in files.
+        let mut later = Vec::new();
+        for group in groups {
+            later.extend(group_vars.vars(all.name(*group), &mut new)?);
+        }
+        later.extend(host.vars.iter().cloned().chain(host_vars.vars(name, &mut new)?));
+        let layers = groups.iter().map(|group| &all.groups[*group].vars).chain(later.iter().map(|vars| &**vars));
+        let machine = vars::machine(name, layers, &mut new);
+        if is_jump {
+            bastion = Some((name, machine.clone()));
+            bastion_node = Some(new.machines.len()).filter(|_| !role.is_empty());
+        }
+        match role {
+            "" => continue,
+            "worker" if is_in(&["etcd"]) => {
+                new.note(format!("{name} is in the group etcd, but etcd will run on the control planes"));
+            }
+            "control-plane" if is_in(&WORKERS) => new.note(RUNS_PODS.to_owned()),
+            _ => {}
+        }
+        let name = if name.parse::<IpAddr>().is_ok() { String::new() } else { name.clone() };
+        new.machines.push(NewMachine { name, role: role.to_owned(), ..machine });
     }
     if new.machines.is_empty() {
         let why = Invalid::new("it has no hosts in the groups kube_control_plane and kube_node");
         return Err(why.hint("pass an Ansible inventory with kubespray's groups, as INI or YAML"));
     }
+    if let Some((name, bastion)) = bastion {
+        go_through_bastion(&mut new, name, bastion, bastion_node);
+    }
+    group_vars.note_rest(&mut new);
+    host_vars.note_rest(&mut new);
+    if folder.is_none() && !is_listed {
+        new.note("group_vars/ and host_vars/ are read only if the inventory is passed as a file".to_owned());
+    }
     Ok(new)
 }
 
-/// Takes the address of a host, and how to log in there. Ansible has two names for most of these variables.
-fn login(host: &str, vars: &mut Mapping) -> (String, Login) {
-    let mut either = |names: [&str; 2]| names.map(|name| take::<String>(vars, name)).into_iter().flatten().next();
-    let address = either(["ansible_host", "ansible_ssh_host"]).unwrap_or_else(|| host.to_owned());
-    let user = either(["ansible_user", "ansible_ssh_user"]);
-    let key = either(["ansible_ssh_private_key_file", "ansible_private_key_file"]);
-    let port = take_port(vars, "ansible_port").or_else(|| take_port(vars, "ansible_ssh_port"));
-    // It stays, and becomes a note: it may have other options too.
-    let jump = vars.get("ansible_ssh_common_args").and_then(Value::as_str).and_then(jump_in);
-    (address, Login { user, port, key, jump, ..Login::default() })
+/// The inventory, and whether it's the output of `ansible-inventory --list`.
+fn parse(text: &str) -> Result<(Inventory, bool), Invalid> {
+    if text.starts_with(vars::VAULT) {
+        let hint = "import the output of `ansible-inventory -i FILE --list --ask-vault-pass` instead";
+        return Err(Invalid::new("it's encrypted with Ansible Vault").hint(hint));
+    }
+    let first = text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with(['#', ';']));
+    let first = first.unwrap_or_default();
+    let is_yaml =
+        first.starts_with(['{', '-', '%']) || first.split_whitespace().take(2).any(|word| word.ends_with(':'));
+    if !is_yaml {
+        return Ok((ini::read(text)?, false));
+    }
+    let groups = value::mapping(text)?;
+    let is_listed = groups.contains_key(tree::META);
+    Ok((tree::read(groups)?, is_listed))
 }
 
-/// The jump host in arguments for `ssh`.
-fn jump_in(arguments: &str) -> Option<String> {
-    let arguments = words(arguments);
-    let option = |name: &str| arguments.iter().find_map(|word| word.trim_start_matches("-o").strip_prefix(name));
-    let flag = arguments.iter().skip_while(|word| *word != "-J").nth(1).cloned();
-    let command = || forwards_through(&words(option("ProxyCommand=")?)).map(str::to_owned);
-    flag.or_else(|| option("ProxyJump=").map(str::to_owned)).or_else(command)
-}
-
-impl Inventory {
-    fn group(&mut self, name: &str) -> &mut Group {
-        self.groups.entry(name.to_owned()).or_default()
-    }
-
-    /// Adds a host to a group. Its variables can be spread over several groups.
-    fn add_host(&mut self, group: &str, mut host: &str, mut vars: Mapping) {
-        if let Some((name, port)) = host.split_once(':').filter(|(_, port)| port.parse::<u16>().is_ok()) {
-            vars.entry("ansible_port".into()).or_insert(port.into());
-            host = name;
-        }
-        self.group(group).hosts.push(host.to_owned());
-        match self.hosts.iter_mut().find(|(name, _)| name == host) {
-            Some((_, known)) => known.extend(vars),
-            None => self.hosts.push((host.to_owned(), vars)),
+/// Makes the bastion the jump host of all other machines that have none. `itself` is its index, if it's a node too.
+fn go_through_bastion(new: &mut NewInventory, name: &str, bastion: NewMachine, itself: Option<usize>) {
+    let NewMachine { address, login, .. } = bastion;
+    let before = login.jump.filter(|jump| !jump.is_empty()).map(|jump| jump + ",").unwrap_or_default();
+    let jump = before + &jump_host(login.user, &address, login.port);
+    let mut machines = std::mem::take(&mut new.machines);
+    let mut is_used = itself.is_some();
+    for (at, machine) in machines.iter_mut().enumerate() {
+        if Some(at) != itself && machine.login.jump.is_none() {
+            is_used = true;
+            machine.login.jump = Some(jump.clone());
+            login.key.iter().chain(&login.more_keys).for_each(|key| add_jump_key(&mut machine.login, key, new));
         }
     }
-
-    /// Whether a host is in a group or in one of its children.
-    fn contains(&self, group: &str, host: &str, depth: u8) -> bool {
-        let Some(group) = self.groups.get(group) else { return false };
-        let in_child = |child: &String| self.contains(child, host, depth - 1);
-        group.hosts.iter().any(|name| name == host) || depth > 0 && group.children.iter().any(in_child)
+    new.machines = machines;
+    if !is_used {
+        new.note(format!("{name} was not imported: the arguments for ssh say how to reach each node"));
     }
-
-    /// The variables of a host. As in Ansible, its own override those of its groups, which override those of their parents.
-    fn vars(&self, host: &str, own: &Mapping) -> Mapping {
-        let has_host = |name: &&String| *name == "all" || self.contains(name, host, DEPTH);
-        let mut groups: Vec<&String> = self.groups.keys().filter(has_host).collect();
-        groups.sort_by_key(|name| self.level(name, DEPTH));
-        groups.into_iter().flat_map(|name| self.groups[name].vars.clone()).chain(own.clone()).collect()
-    }
-
-    /// How far a group is below `all`.
-    fn level(&self, name: &String, depth: u8) -> u8 {
-        if name == "all" || depth == 0 {
-            return 0;
-        }
-        let parents = self.groups.iter().filter(|(_, group)| group.children.contains(name));
-        1 + parents.map(|(parent, _)| self.level(parent, depth - 1)).max().unwrap_or(0)
-    }
-
-    /// Adds groups in YAML.
-    fn add_children(&mut self, parent: Option<&str>, groups: Mapping) {
-        for (name, group) in groups {
-            let (Some(name), Ok(mut group)) = (name.as_str(), serde_yaml_ng::from_value::<Mapping>(group)) else {
-                continue;
-            };
-            if let Some(parent) = parent {
-                self.group(parent).children.push(name.to_owned());
-            }
-            self.group(name).vars.extend(take::<Mapping>(&mut group, "vars").unwrap_or_default());
-            for (host, vars) in take::<Mapping>(&mut group, "hosts").unwrap_or_default() {
-                if let Some(host) = host.as_str() {
-                    self.add_host(name, host, serde_yaml_ng::from_value(vars).unwrap_or_default());
-                }
-            }
-            self.add_children(Some(name), take(&mut group, "children").unwrap_or_default());
-        }
-    }
-
-    /// Adds the lines of an INI file.
-    fn add_lines(&mut self, text: &str) {
-        let (mut group, mut kind) = ("ungrouped", "");
-        for line in text.lines().map(str::trim) {
-            if let Some(header) = line.strip_prefix('[') {
-                let header = header.split(']').next().unwrap_or_default();
-                (group, kind) = header.split_once(':').unwrap_or((header, ""));
-                continue;
-            }
-            let words = words(line);
-            let mut words = words.iter().map(String::as_str).take_while(|word| !word.starts_with(';'));
-            let Some(first) = words.next() else { continue };
-            match kind {
-                "vars" => self.group(group).vars.extend(variable(line)),
-                "children" => self.group(group).children.push(first.to_owned()),
-                _ => self.add_host(group, first, words.filter_map(variable).collect()),
-            }
-        }
-    }
-}
-
-/// A variable, `name=value`. Quotes and numbers mean the same as in YAML.
-fn variable(text: &str) -> Option<(Value, Value)> {
-    let (name, value) = text.split_once('=')?;
-    let value = value.trim();
-    Some((name.trim().into(), serde_yaml_ng::from_str(value).unwrap_or_else(|_| value.into())))
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_nearest_group_decides() {
-        let text = "[masters]\ncp1\n[masters:vars]\nansible_user=right\n[site:children]\nmasters\n\
-                    [site:vars]\nansible_user=wrong\n[access]\ncp1\n[access:vars]\nansible_port=1\n[all:vars]\nansible_port=2";
-        let login = read(text).unwrap().machines.remove(0).login;
-        assert_eq!((login.user.as_deref(), login.port), (Some("right"), Some(1)));
-    }
-
-    #[test]
-    fn hosts_are_written_in_many_ways() {
-        let host = |lines: &str| {
-            let machine = read(&format!("[master]\n{lines}")).unwrap().machines.remove(0);
-            let Login { user, port, jump, .. } = machine.login;
-            let jump = jump.map(|jump| format!(" through {jump}")).unwrap_or_default();
-            format!("{}={}{jump}", machine.name, jump_host(user, &machine.address, port))
-        };
-        for (lines, wanted) in [
-            ("cp1 ansible_ssh_host=10.0.0.1 ansible_ssh_user=me ansible_ssh_port='23'", "cp1=me@10.0.0.1:23"),
-            ("10.0.0.1:23", "=10.0.0.1:23"),
-            ("cp1\n[bastion]\nbastion-0 ansible_host=192.0.2.1", "cp1=cp1 through 192.0.2.1"),
-            ("cp1 ansible_ssh_common_args='-o ProxyJump=me@b -o User=x'", "cp1=cp1 through me@b"),
-            ("cp1\n[all:vars]\nansible_ssh_common_args='-o ProxyCommand=\"ssh -W %h:%p -q b\"'", "cp1=cp1 through b"),
-        ] {
-            assert_eq!(host(lines), wanted, "{lines}");
-        }
-    }
-}
+mod tests;

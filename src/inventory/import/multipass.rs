@@ -1,17 +1,18 @@
 //! The output of `multipass list --format json`.
 
-use serde_yaml_ng::Mapping;
-
-use super::{parse, take};
+use super::value::{self, Value};
+use super::{take, take_list};
 use crate::inventory::new::{Login, NewInventory, NewMachine};
 use crate::model::invalid::Invalid;
 
 /// Reads the running VMs. They have no roles.
 pub fn read(text: &str) -> Result<NewInventory, Invalid> {
     let mut new = NewInventory::default();
-    for mut vm in take::<Vec<Mapping>>(&mut parse(text)?, "list").unwrap_or_default() {
+    let vms =
+        if let Some(Value::Sequence(vms)) = value::mapping(text)?.shift_remove("list") { vms } else { Vec::new() };
+    for mut vm in vms.into_iter().filter_map(value::keys) {
         let name: String = take(&mut vm, "name").unwrap_or_default();
-        let Some(address) = take::<Vec<String>>(&mut vm, "ipv4").into_iter().flatten().next() else {
+        let Some(address) = take_list(&mut vm, "ipv4").into_iter().next() else {
             new.note(format!("{name} was not imported: it has no address"));
             continue;
         };
@@ -33,6 +34,6 @@ mod tests {
         let new = read(r#"{"list": [{"name": "a", "ipv4": ["10.1.0.2", "172.17.0.1"]}, {"name": "b", "ipv4": []}]}"#)
             .unwrap();
         assert_eq!(new.machines.iter().map(|vm| &vm.address).collect::<Vec<_>>(), ["10.1.0.2"]);
-        assert_eq!(new.notes, ["b was not imported: it has no address"]);
+        assert_eq!(Vec::from_iter(new.notes), ["b was not imported: it has no address"]);
     }
 }

@@ -11,6 +11,7 @@ use crate::inventory::raw::Node;
 use crate::model::cluster::{Role, RuntimeKind};
 use crate::model::invalid::Invalid;
 use crate::model::label::{LabelKey, LabelValue};
+use crate::model::name::Destination;
 
 /// One node.
 pub fn node(mut table: Table<'_>, places: &Places) -> Node {
@@ -23,7 +24,7 @@ pub fn node(mut table: Table<'_>, places: &Places) -> Node {
     let node = Node {
         span: table.span(),
         name: table.parsed("name"),
-        address: table.parsed("address"),
+        address: table.parsed::<Destination>("address").map(|address| address.map(|to| to.0)),
         host_keys: table.one_or_more("host-key"),
         role: table.choice("role", &[("control-plane", Role::ControlPlane), ("worker", Role::Worker)]),
         zone: zone(&mut table),

@@ -163,7 +163,7 @@ fn cert_sans(spec: &ClusterSpec) -> Vec<String> {
     for node in spec.control_planes() {
         sans.push(node.name.to_string());
         sans.extend(node.node_ips.iter().map(ToString::to_string));
-        sans.push(node.address.to_string());
+        sans.extend((!node.address.is_alias()).then(|| node.address.to_string()));
     }
     sans.extend(spec.extra_sans.iter().map(ToString::to_string));
     let mut seen = std::collections::BTreeSet::new();

@@ -134,7 +134,7 @@ fn is_meant(hosts: &[u8], host: &str) -> bool {
     if let Some(hashed) = hosts.strip_prefix(b"|1|") {
         return is_hash_of(hashed, host).unwrap_or(false);
     }
-    pattern::means(hosts.split(|b| *b == b','), host)
+    pattern::means(hosts.split(|b| *b == b','), host, pattern::Case::Any)
 }
 
 /// Whether `salt|hash` is the HMAC-SHA1 of the host; `None` if it has another format.

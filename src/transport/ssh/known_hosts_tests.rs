@@ -129,3 +129,27 @@ proptest! {
         record("cp1", &text);
     }
 }
+
+/// No damage makes a key known that isn't in the file, and none hides a revocation in another file.
+#[test]
+fn fuzz_known_hosts() {
+    let (good, other) = (key(1), key(2));
+    let samples = [
+        format!("cp1,10.0.0.1 {good} me@here\n# old\n[cp1]:2222 {other}\n*.lab,!db.lab {other}\n"),
+        format!("@cert-authority * {other}\n@revoked cp? {other}\n|1|c2FsdA==|aGFzaA== {good}\ncp* {good}\r\n"),
+    ];
+    let pieces = ["@revoked ", "@cert-authority ", "|1|", "cp1", "ssh-rsa ", "AAAA", "////", "*", "?", "!", "="];
+    crate::input::testing::fuzz_with(&samples.each_ref().map(String::as_str), &pieces, |input| {
+        let (mut found, wanted) = (record("cp1", input), blob("ssh-ed25519", 1));
+        let entries = found.keys.len() + found.cas.len() + found.revoked.len() + found.notes.len();
+        assert!(entries <= input.split(|b| *b == b'\n').count());
+        if found.judge(&wanted) == Verdict::Known {
+            assert!(String::from_utf8_lossy(input).contains(&good["ssh-ed25519 ".len()..]));
+        }
+        found.read("cp1", Path::new("company"), format!("@revoked * {good}").as_bytes());
+        assert!(matches!(found.judge(&wanted), Verdict::Revoked(_)));
+        let mut pinned = Record::of(&[HostKey { algorithm: "ssh-ed25519".into(), blob: blob("ssh-ed25519", 3) }]);
+        pinned.read("cp1", Path::new("kh"), input);
+        assert!(pinned.judge(&wanted) != Verdict::Known && pinned.cas().is_empty());
+    });
+}

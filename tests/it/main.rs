@@ -24,6 +24,7 @@ mod recorder;
 mod recording;
 mod reference;
 mod releases;
+mod replay;
 mod shell;
 mod ssh;
 mod ssh_config;

@@ -109,7 +109,7 @@ fn no_member_restarts_while_one_is_off(etcd: &Members) {
     let processes = || ["cp1", "cp2"].map(|node| etcd.on(node, "pidof etcd"));
     let before = processes();
     etcd.lab.kill(etcd.names[2]);
-    etcd.set_flag("quota-backend-bytes", "33554432");
+    etcd.set_flag("quota-backend-bytes", "50331648");
     has(etcd.run("up --yes"), 4, "keeps its old settings");
     assert_eq!(processes(), before);
     etcd.lab.start(etcd.names[2]);
@@ -127,7 +127,7 @@ fn quota_is_raised(etcd: &Members) {
     etcd.on("cp1", &format!("{etcd_api}\nfor n in $(seq 999); do put $n || break; done"));
     names(etcd, "etcd is full", "kbootstrap etcd defrag");
     has(etcd.run("etcd defrag --yes"), 1, "the data doesn't fit");
-    etcd.set_flag("quota-backend-bytes", "41943040");
+    etcd.set_flag("quota-backend-bytes", "67108864");
     has(etcd.run("up --yes"), 0, "");
     // This time, old revisions fill it.
     let delete = r#"echo '{"key":"zzzz","range_end":"zzz0"}' | ask deleterange"#;

@@ -6,7 +6,7 @@ for kb_url in $(printf '%s\n' "$kb_view" | kb_field clientURLs); do
   kb_full=$(kb_etcd "$kb_url/metrics" 2> /dev/null | awk '
     $1 == "etcd_mvcc_db_total_size_in_bytes" { size = $2 / 1048576 }
     $1 == "etcd_server_quota_backend_bytes" { quota = $2 / 1048576 }
-    END { if (quota > 0 && size > 0.95 * quota) printf "%.0f MiB of a quota of %.0f MiB", size, quota }')
+    END { if (quota > 0 && size > 0.9 * quota) printf "%.0f MiB of a quota of %.0f MiB", size, quota }')
   if [ -z "$kb_full" ]; then continue; fi
   [ "$kb_must_fit" = true ] || exit 0
   echo "the data doesn't fit: it still takes $kb_full, so etcd refuses writes. Raise" \

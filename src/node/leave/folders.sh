@@ -41,7 +41,10 @@ kb_content() {
   done
 }
 
+# kb_is_disk FOLDER: whether it's a link or a mount point.
+kb_is_disk() { [ -L "$1" ] || [ "$(kb_mounts "$(readlink -f "$1")")" = here ]; }
+
 # kb_data FOLDER COMMAND…: kb_parts for a folder with data. If it's a link or a mount point, only for its content.
 kb_data() {
-  if [ -L "$1" ] || [ "$(kb_mounts "$(readlink -f "$1")")" = here ]; then kb_content "$@"; else kb_parts "$@"; fi
+  if kb_is_disk "$1"; then kb_content "$@"; else kb_parts "$@"; fi
 }

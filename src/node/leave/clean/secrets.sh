@@ -5,7 +5,9 @@ kb_with_secrets() {
     /var/lib/kbootstrap/backup/scheduled/.[!.]*; do
     case $kb_path in
       "$kb_identity_file" | */backup | */backup/scheduled | *"$kb_encrypted" | */lost+found) ;;
-      "$kb_service_data" | /var/lib/kbootstrap/aside) kb_data "$kb_path" "$@" ;;
+      # etcd's disk may hold other things.
+      "$kb_service_data") if kb_is_disk "$kb_path"; then kb_parts "$kb_path/member" "$@"; else kb_parts "$kb_path" "$@"; fi ;;
+      /var/lib/kbootstrap/aside) kb_data "$kb_path" "$@" ;;
       *) kb_parts "$kb_path" "$@" ;;
     esac
   done

@@ -68,6 +68,7 @@ fn links_and_disks_are_emptied_and_stay() {
         "data/containerd/image",
         "data/plugins/bridge",
         "var/lib/kbootstrap/etcd/lost+found/1",
+        "var/lib/kbootstrap/etcd/photos/1",
         "var/lib/kbootstrap/etcd/member/share/file",
         "var/lib/kbootstrap/aside/1/share/file",
         "etc/kbootstrap/share/file",

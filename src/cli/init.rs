@@ -98,8 +98,10 @@ impl Init {
             .and_then(|mut file| file.write_all(self.text(&new).as_bytes()))
             .map_err(|why| self.failed(why.to_string()))?;
         let file = self.inventory.display().to_string();
-        let spec = inventory::load(&self.inventory, std::env::home_dir().as_deref(), Count::Odd)
-            .inspect_err(|_| output.say(&format!("Wrote {file}. Correct these values before you use it:")))?;
+        let spec = inventory::load(&self.inventory, std::env::home_dir().as_deref(), Count::Odd).inspect_err(|_| {
+            warnings.iter().for_each(|warning| output.warn(warning));
+            output.say(&format!("Wrote {file}. Correct these values before you use it:"));
+        })?;
         match output.format() {
             Format::Human => {
                 output.result(&format!("{}\n", check::table(&spec, output.paint()).join("\n")))?;

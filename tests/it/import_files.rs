@@ -153,6 +153,11 @@ fn k0sctl_files_have_merges_variables_and_more_documents() {
 fn terraform_has_maps_and_outputs_for_kubeone() {
     let map = r#"{"nodes": {"value": {"alpha": {"address": "10.2.0.1", "role": "control-plane", "port": 2200.0, "zone": null}}}}"#;
     assert!(!imports("terraform", map, &[ALPHA, "port = 2200"]).contains("not imported"));
+    let more = map.replacen('{', r#"{"spare": {"value": ["10.2.0.9"]}, "region": {"value": "north"}, "#, 1);
+    assert!(!imports("terraform", more, &["the output spare was not imported"]).contains("region"));
+    for one_output in [r#"[{"address": "10.2.0.1"}]"#, r#"{"alpha": {"address": "10.2.0.1"}}"#] {
+        refuses("terraform", one_output, &["without the name of an output"]);
+    }
     let kubeone = r#"{
         "kubeone_api": {"value": {"endpoint": "192.0.2.100"}},
         "kubeone_hosts": {"value": {"control_plane": {"cluster_name": "shop", "cloud_provider": "none", "hostnames": ["alpha"],

@@ -37,6 +37,7 @@ fn the_result_is_that_of_ssh() {
         (format!("Host ALPHA\n {other}{ALPHA}"), "root"),
         (format!("{ALPHA} IdentityFile ~/Old\\ Keys/id\n"), "~/Old Keys/id not found"),
         (format!("{ALPHA} ProxyJump my_edge\nHost my_edge\n HostName 192.0.2.9\n"), "via 192.0.2.9"),
+        (format!("{ALPHA} ProxyCommand ssh -p2200 me@edge -W %h:%p\n"), "via edge (me port 2200)"),
         (format!("{ALPHA} ProxyCommand /usr/bin/ssh -X edge -qW %h:%p\n"), "via edge"),
     ] {
         has(&check(NAMED, config), &["exit 0\n", "alpha (192.0.2.1)", part]);

@@ -120,5 +120,9 @@ fn row(node: &NodeSpec) -> [String; 9] {
 
 /// The jump hosts, in the order of the connection.
 fn via(ssh: &SshSettings) -> String {
-    ssh.jump.as_ref().map(|jump| format!("{} via {}", via(&jump.ssh), jump.host)).unwrap_or_default()
+    let Some(jump) = &ssh.jump else { return String::new() };
+    let port = if jump.ssh.port == 22 { String::new() } else { format!(" port {}", jump.ssh.port) };
+    let is_usual = port.is_empty() && jump.ssh.user == ssh.user;
+    let login = if is_usual { String::new() } else { format!(" ({}{port})", jump.ssh.user) };
+    format!("{} via {}{login}", via(&jump.ssh), jump.host)
 }

@@ -52,7 +52,7 @@ pub fn read(text: &str, folder: Option<&Path>) -> Result<NewInventory, Invalid> 
         if role.is_empty() && !is_jump {
             let why = match is_bastion {
                 true => "only the first bastion is used",
-                false => "it's neither in kube_control_plane nor in kube_node",
+                false => "it's neither in kube_control_plane nor in kube_node, or a group such as masters or workers",
             };
             new.note(format!("{name} was not imported: {why}"));
             continue;
@@ -82,7 +82,12 @@ pub fn read(text: &str, folder: Option<&Path>) -> Result<NewInventory, Invalid> 
     }
     if new.machines.is_empty() {
         let why = Invalid::new("it has no hosts in the groups kube_control_plane and kube_node");
-        return Err(why.hint("pass an Ansible inventory with kubespray's groups, as INI or YAML"));
+        return Err(why.hint(format!(
+            "put the control planes in one of the groups {}, and the workers in one of {}; `[masters:children]` can list \
+             your own groups",
+            CONTROL_PLANES.join(", "),
+            WORKERS.join(", ")
+        )));
     }
     if let Some((name, bastion)) = bastion {
         go_through_bastion(&mut new, name, bastion, bastion_node);
@@ -116,6 +121,9 @@ fn parse(text: &str) -> Result<(Inventory, bool), Invalid> {
 /// Makes the bastion the jump host of all other machines that have none. `itself` is its index, if it's a node too.
 fn go_through_bastion(new: &mut NewInventory, name: &str, bastion: NewMachine, itself: Option<usize>) {
     let NewMachine { address, login, .. } = bastion;
+    if address.is_empty() {
+        return new.note(format!("{name} was not imported: its address is unknown, so `jump` is missing"));
+    }
     let before = login.jump.filter(|jump| !jump.is_empty()).map(|jump| jump + ",").unwrap_or_default();
     let jump = before + &jump_host(login.user, &address, login.port);
     let mut machines = std::mem::take(&mut new.machines);

@@ -5,12 +5,19 @@ use super::{jump_host, note_rest, take, take_list, take_mapping, take_port};
 use crate::inventory::new::{Login, NewInventory, NewMachine};
 use crate::model::invalid::Invalid;
 
-/// Reads the machines. Other outputs have nothing to do with the cluster's nodes.
+const WHOLE: &str = "pass all of `terraform output -json`, without the name of an output";
+
+/// Reads the machines. Other outputs with a list or a map may have more, so they get a note.
 pub fn read(text: &str) -> Result<NewInventory, Invalid> {
-    let mut outputs = value::mapping(text)?;
+    let mut outputs = match value::documents(text)?.into_iter().next() {
+        Some(Value::Mapping(outputs)) if outputs.values().all(|output| output.get("value").is_some()) => outputs,
+        _ => return Err(Invalid::new("it has no output `nodes`, and isn't a list of outputs at all").hint(WHOLE)),
+    };
     let mut output = |name: &str| take_mapping(&mut outputs, name).shift_remove("value");
     let mut new = NewInventory::default();
-    match (output("nodes"), output("kubeone_hosts")) {
+    let nodes = output("nodes");
+    let hosts = nodes.is_none().then(|| output("kubeone_hosts")).flatten();
+    match (nodes, hosts) {
         (Some(Value::Sequence(nodes)), _) => nodes.into_iter().for_each(|one| node(None, one, &mut new)),
         // From `for_each`.
         (Some(Value::Mapping(nodes)), _) => nodes.into_iter().for_each(|(key, one)| node(Some(key), one, &mut new)),
@@ -37,6 +44,11 @@ pub fn read(text: &str) -> Result<NewInventory, Invalid> {
                 "add `output \"nodes\" { value = [for vm in MY_VMS : { address = vm.IP }] }`, apply it, and pass the \
                  result of `terraform output -json`",
             ));
+        }
+    }
+    for (name, output) in &outputs {
+        if matches!(output.get("value"), Some(Value::Sequence(_) | Value::Mapping(_))) {
+            new.note(format!("the output {name} was not imported"));
         }
     }
     Ok(new)

@@ -57,6 +57,9 @@ fn what_is_not_imported_gets_a_note_without_its_value() {
         assert!(notes.len() == 1 && notes[0].contains(note) && !notes[0].contains("hunter2"), "{lines}: {notes:?}");
     }
     assert!(imported("[master]\ncp1 ip=10.0.0.1 access_ip=10.0.0.1").notes.is_empty());
+    let templated = imported("[master]\ncp1\n[bastion]\ngate ansible_host='{{ address }}'");
+    assert!(templated.notes.iter().any(|note| note.starts_with("gate was not") && note.contains("`jump` is missing")));
+    assert_eq!(templated.machines[0].login.jump, None);
 }
 
 #[test]

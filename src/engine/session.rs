@@ -53,10 +53,14 @@ impl Session<'_> {
         let mut runs = 0;
         loop {
             runs += 1;
-            if let Ended::With(status) =
-                Change::new(self, desired, self.holder()).run(workflow, runs == MOST_RUNS).await?
-            {
-                return Ok(status);
+            match Change::new(self, desired, self.holder()).run(workflow, runs == MOST_RUNS).await? {
+                Ended::With(status) => return Ok(status),
+                // A digest stands for one plan.
+                Ended::Continues if self.expect.is_some() => {
+                    self.say(&format!("The rest can be planned only now: review `{}`.", self.plan_command));
+                    return Ok(ExitStatus::Partial);
+                }
+                Ended::Continues => {}
             }
         }
     }

@@ -39,6 +39,8 @@ pub fn build(input: &Input<'_>) -> Option<Plan> {
             _ => refusals.push((name, finding)),
         }
     }
+    // A playbook may skip the step that reads the member's files.
+    repairs.retain(|(_, _, verdict)| !matches!(verdict, Verdict::Satisfied));
     if repairs.is_empty() && refusals.is_empty() {
         return None;
     }

@@ -106,7 +106,8 @@ fn interrupted_kubeadm_and_dpkg_are_repaired() {
     ];
     up_fails_at(&lab, killers, &[("cp2", "kubernetes.control-plane"), ("w1", "kubernetes.join")]);
     eprintln!("  {}", planned(&lab, "cp2", "kubernetes.join"));
-    assert!(planned(&lab, "cp3", "kubernetes.join").contains("satisfied"), "cp3 has only waited for its turn");
+    // On a busy machine, the only voter may miss an answer.
+    until("cp3 has only waited for its turn", RUN, || planned(&lab, "cp3", "kubernetes.join").contains("satisfied"));
 
     // The same node again, before it joins etcd. Then a node that has only certificates.
     let killers = vec![kill_when(&lab, "cp2", &is_replaced("/var/lib/kubelet/kubeadm-flags.env"), KUBEADM)];

@@ -137,6 +137,13 @@ fn machines_of_another_cluster_are_left_alone() {
 }
 
 #[test]
+fn repair_without_a_change_does_not_hide_the_outage() {
+    let mut three = Three::without_quorum().down("cp1", crash());
+    three.seen("cp1").files.clear();
+    assert!(three.repair().is_none());
+}
+
+#[test]
 fn each_damage_names_its_repair() {
     let all = ["cp1", "cp2", "w1"];
     let lost = |three: Three| refusal(&three.down("cp2", Trouble::Empty).repair().unwrap());

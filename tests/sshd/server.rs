@@ -52,9 +52,12 @@ impl Server {
         let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
         let config = format!(
             "{lines}\nPort {port}\nListenAddress 127.0.0.1\nHostKey {}\nAuthorizedKeysFile {}\nPidFile none\n\
-             PermitRootLogin yes\nStrictModes no\nUsePAM no\nPasswordAuthentication no\nLogLevel VERBOSE\n",
+             PermitRootLogin yes\nStrictModes no\nUsePAM no\nPasswordAuthentication no\nLogLevel VERBOSE\n\
+             Match User root\nSetEnv HOME={}\n",
             at("host").display(),
             at("authorized").display(),
+            // Root's own startup files may take locks, which a session that is cut off leaves behind.
+            folder.path().display(),
         );
         fs::write(at("config"), config).unwrap();
         let log = fs::File::create(at("log")).unwrap();

@@ -1,5 +1,7 @@
 //! What a control plane's components report: etcd its members, the API server whether it is ready.
 
+use std::collections::BTreeSet;
+
 use base64::{Engine, engine::general_purpose::STANDARD};
 use serde::Deserialize;
 
@@ -162,7 +164,8 @@ fn etcd(members: Option<&str>, status: Option<&str>, range: Option<&str>) -> Opt
         db_bytes: status.db_size.parse().unwrap_or(0),
         db_in_use_bytes: status.db_size_in_use.parse().unwrap_or(0),
         version: status.version,
-        alarms: status.errors.iter().filter_map(alarm).collect(),
+        // Each member that raises an alarm has its own entry.
+        alarms: status.errors.iter().filter_map(alarm).collect::<BTreeSet<_>>().into_iter().collect(),
         kubeadm_config: range.map(|range| !matches!(range.count.as_str(), "" | "0")),
     })
 }

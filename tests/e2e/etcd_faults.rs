@@ -124,9 +124,13 @@ fn quota_is_raised(etcd: &Members) {
         ask() { curl -fsS -o /dev/null --cacert $d/ca.crt --cert $d/$f.crt --key $d/$f.key -d @- https://127.0.0.1:2379/v3/kv/$1; }
         value=$(head -c 120000 /dev/urandom | base64 -w0)
         put() { printf '{"key":"zzzz%04d","value":"%s"}' "$1" "$value" | ask put; }"#;
-    etcd.on("cp1", &format!("{etcd_api}\nfor n in $(seq 999); do put $n || break; done"));
-    names(etcd, "etcd is full", "kbootstrap etcd defrag");
-    has(etcd.run("etcd defrag --yes"), 1, "the data doesn't fit");
+    // A first defrag may still win some room.
+    let refused = (1..6).find_map(|round| {
+        etcd.on("cp1", &format!("{etcd_api}\nfor n in $(seq {round}001 {round}999); do put $n || break; done"));
+        names(etcd, "etcd is full", "kbootstrap etcd defrag");
+        Some(etcd.run("etcd defrag --yes")).filter(|defrag| !defrag.ok())
+    });
+    has(refused.expect("the data stops fitting"), 1, "the data doesn't fit");
     etcd.set_flag("quota-backend-bytes", "67108864");
     has(etcd.run("up --yes"), 0, "");
     // This time, old revisions fill it.

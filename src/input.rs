@@ -81,7 +81,7 @@ pub fn bytes(path: &Path, limit: u64) -> Result<Vec<u8>, Unreadable> {
 /// Reads a stream to its end.
 ///
 /// # Errors
-/// The same as for [`bytes`].
+/// The same as for [`bytes()`].
 pub fn stream(from: impl Read, limit: u64) -> Result<Vec<u8>, Unreadable> {
     collect(from, 0, limit)
 }

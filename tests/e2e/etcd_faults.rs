@@ -77,8 +77,9 @@ fn through_all_faults(etcd: &Members) {
     stage("wrong flag", || wrong_flag_is_taken_back(etcd));
     stage("no quorum", || broken_majority_is_repaired(etcd));
     stage("member off", || no_member_restarts_while_one_is_off(etcd));
-    stage("full", || quota_is_raised(etcd));
     stage("damage", || damage_is_named(etcd));
+    // Last, because a member that joins so young a cluster replays its whole log, and would be full again.
+    stage("full", || quota_is_raised(etcd));
     etcd.kubectl("create configmap newest");
 }
 

@@ -131,6 +131,12 @@ fn replace(component: Component, text: &str) -> Op {
         .stops_member_if(component == Component::Etcd)
 }
 
+/// Gives the API server time to find its etcd member again. One that was broken before doesn't stop the run.
+pub fn wait_for_api_server() -> Op {
+    let wait = shell::function("kb_ready", &well(Component::ApiServer)) + "kb_until 90 1 kb_ready || :";
+    op::node("api-server.wait", "wait until the API server is ready", wait, 120)
+}
+
 /// Shell condition that is true if a component of this control plane reports itself healthy.
 pub fn well(component: Component) -> String {
     match component {
@@ -291,6 +297,18 @@ mod tests {
         let error = restart.run(&restart.script, "echo 500").unwrap_err();
         assert!(error.contains("kube-scheduler isn't healthy with its new manifest"), "{error}");
         assert_eq!(restart.left(), (false, false), "the old one didn't work either");
+    }
+
+    #[test]
+    fn kubelet_that_does_not_start_the_new_pod_is_restarted() {
+        let restart = Restart::new();
+        let log = restart.folder.path().join("restarts");
+        let [systemctl, crictl] = ["echo \"$*\" >> LOG", "[ ! -e LOG ] || echo new"]
+            .map(|program| program.replace("LOG", log.to_str().unwrap()));
+        let fakes = [("systemctl", systemctl.as_str()), ("crictl", &crictl), ("curl", "echo 200")];
+        let path = programs(restart.folder.path(), &fakes);
+        sh_with(&restart.script.replace("kb_until 3 ", "kb_until 40 "), &[("PATH", &path)]).unwrap();
+        assert_eq!(std::fs::read_to_string(log).unwrap(), "restart kubelet.service\n");
     }
 
     #[test]

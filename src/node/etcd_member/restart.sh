@@ -35,5 +35,6 @@ systemctl daemon-reload
 kb_state='works again'
 kb_restart || kb_state="isn't healthy with it either"
 rm -f "$kb_good"
-echo "etcd didn't work with its new settings. The last good $kb_service_file is back, and etcd $kb_state" >&2
+echo "etcd didn't work with its new settings. The last good $kb_service_file is back, and etcd $kb_state." \
+  'Correct its settings in the inventory, then run the same command again' >&2
 exit 1

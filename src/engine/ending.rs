@@ -45,13 +45,11 @@ pub fn left_behind(plan: &Plan, report: &Report) -> Vec<String> {
         let Some(failure) = &chain.failure else { continue };
         let Some(planned) = plan.chains.iter().find(|planned| planned.owner == chain.owner) else { continue };
         let before = planned.items.iter().take_while(|item| item.step != failure.step);
-        let (mut cordoned, mut diverted) = (None, None);
+        let mut cordoned = None;
         for op in before.flat_map(|item| item.verdict.ops()) {
             match &op.work {
                 Work::Cluster(ClusterOp::Cordon { node }) => cordoned = Some(node),
                 Work::Cluster(ClusterOp::Uncordon { .. }) => cordoned = None,
-                Work::Cluster(ClusterOp::Divert { server, .. }) => diverted = Some(server),
-                Work::Cluster(ClusterOp::Return { .. }) => diverted = None,
                 _ => {}
             }
         }
@@ -59,9 +57,6 @@ pub fn left_behind(plan: &Plan, report: &Report) -> Vec<String> {
             lines.push(format!(
                 "{node} is still cordoned: run the same command again to continue, or `kubectl uncordon {node}`"
             ));
-        }
-        if let Some(server) = diverted {
-            lines.push(format!("the local proxies skip {server}'s API server for up to 20 more minutes"));
         }
     }
     lines
@@ -152,11 +147,8 @@ mod tests {
         };
         assert_eq!(left("divert"), "");
         // A failed drain uncordons the node itself.
-        assert!(left("drain").starts_with("the local proxies skip cp1's"), "{}", left("drain"));
-        assert!(
-            left("kubelet").starts_with("cp1 is still cordoned") && left("kubelet").contains("; the local proxies")
-        );
-        assert!(left("uncordon").starts_with("cp1 is still cordoned") && !left("uncordon").contains("proxies"));
+        assert_eq!(left("drain"), "");
+        assert!(["kubelet", "uncordon"].iter().all(|step| left(step).starts_with("cp1 is still cordoned")));
         assert_eq!(left("after"), "");
     }
 }

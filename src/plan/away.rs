@@ -1,17 +1,20 @@
 //! Takes a control plane out of service while its servers restart, and puts it back: the others must be healthy, one of
 //! them leads etcd, and no proxy uses its API server.
 
-use super::runs;
+use super::{Input, runs};
 use crate::{
     model::{
         cluster::{ClusterSpec, EndpointKind},
+        etcd::EtcdLayout,
         name::NodeName,
         node::NodeSpec,
-        op::{ClusterOp, Op},
-        plan::Item,
+        observe,
+        op::{ClusterOp, Impact, Op},
+        plan::{Item, Owner, Plan, Verdict},
         rolling::{HealthSource, Settle},
         version::KubeVersion,
     },
+    node::static_pods,
     step::op,
 };
 
@@ -55,19 +58,25 @@ impl Away<'_> {
         let call = ClusterOp::MoveEtcdLeader { from: name.clone() };
         let ops = vec![op::cluster("etcd.leader", "move etcd's leadership away", call, LEADER_S)];
         items.push(self.step("etcd-leader", "another member leads etcd", ops));
-        let nodes = self.proxies();
-        if !nodes.is_empty() {
-            let call = ClusterOp::Divert { server: name.clone(), nodes };
-            let what = format!("stop every proxy from using the API server of {name}");
-            let ops = vec![op::cluster("proxy.divert", what, call, DIVERT_S).needs_turn()];
-            items.push(self.step("divert-traffic", "no proxy uses this API server", ops));
-        }
+        items.extend(self.divert(self.proxies()));
         items
+    }
+
+    fn divert(&self, nodes: Vec<NodeName>) -> Option<Item> {
+        let name = &self.node.name;
+        let what = format!("stop every proxy from using the API server of {name}");
+        let call = (!nodes.is_empty()).then(|| ClusterOp::Divert { server: name.clone(), nodes })?;
+        let ops = vec![op::cluster("proxy.divert", what, call, DIVERT_S).needs_turn()];
+        Some(self.step("divert-traffic", "no proxy uses this API server", ops))
     }
 
     /// Reverts [`Away::away`]. The step exists even without proxies, because other steps wait for it.
     pub fn back(&self) -> Item {
-        let call = ClusterOp::Return { nodes: self.proxies() };
+        self.back_on(self.proxies())
+    }
+
+    fn back_on(&self, nodes: Vec<NodeName>) -> Item {
+        let call = ClusterOp::Return { nodes };
         let ops = vec![op::cluster("proxy.return", "let every proxy use all API servers again", call, DIVERT_S)];
         self.step("return-traffic", "proxies use this API server again", ops)
     }
@@ -75,6 +84,37 @@ impl Away<'_> {
     fn step(&self, step: &str, title: &str, ops: Vec<Op>) -> Item {
         runs(&format!("{}{step}", self.prefix), title, ops)
     }
+}
+
+/// Takes each API server out of the proxies while `up` restarts the static pod of its etcd member. It has no other member to
+/// ask, so its requests would hang until the proxies notice. Unlike [`Away::away`], this needs no healthy cluster.
+pub fn around_restarts(input: &Input, mut plan: Plan) -> Plan {
+    if input.spec.etcd != EtcdLayout::Stacked || input.cluster.live().is_none() {
+        return plan;
+    }
+    let answers = |name: &NodeName| observe::facts(input.observations).any(|(seen, _)| seen == name);
+    let restarts = |item: &Item| {
+        let disrupts = matches!(&item.verdict, Verdict::Change(change) if change.disrupts.is_some());
+        disrupts && item.turn.is_some() && item.has(Impact::StopsMember)
+    };
+    for chain in &mut plan.chains {
+        let Owner::Node(name) = &chain.owner else { continue };
+        let is_running = input.cluster.live().is_some_and(|live| live.nodes.contains_key(name));
+        let node = input.spec.node(name).filter(|_| is_running);
+        let (Some(node), Some(at)) = (node, chain.items.iter().position(restarts)) else { continue };
+        let away = Away { spec: input.spec, node, prefix: "kubernetes." };
+        let nodes: Vec<NodeName> = away.proxies().into_iter().filter(answers).collect();
+        let Some(mut before) = away.divert(nodes.clone()) else { continue };
+        let (restart, mut after) = (&mut chain.items[at], away.back_on(nodes));
+        if let Verdict::Change(change) = &mut restart.verdict {
+            change.ops.push(static_pods::wait_for_api_server());
+        }
+        (before.waits, before.turn) = (std::mem::take(&mut restart.waits), restart.turn.clone());
+        (after.opens, after.turn) = (std::mem::take(&mut restart.opens), restart.turn.clone());
+        chain.items.insert(at + 1, after);
+        chain.items.insert(at, before);
+    }
+    plan
 }
 
 /// Checks that a node is healthy, or waits until it was healthy several times in a row.
@@ -106,4 +146,45 @@ fn settle_op(settle: Settle) -> Op {
         checks => format!("wait until {name} is healthy {checks} times in a row"),
     };
     op::cluster("node.settle", what, ClusterOp::Settle(settle), SETTLE_S)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+    use crate::{
+        model::{
+            observe::Observation,
+            plan::{Chain, Change, Gate},
+        },
+        plan::{check::passed, item, turn::Turns},
+        step::testing::World,
+    };
+
+    #[test]
+    fn proxies_skip_an_api_server_while_up_restarts_its_etcd() {
+        let world = World::live("cp1");
+        let mut turns = Turns::default();
+        let chains = world.spec.control_planes().map(|node| {
+            let ops = vec![op::node("static-pod.write", "restart etcd", "kb_etcd_guard", 1).stops_member()];
+            let change = Change { ops, disrupts: Some("etcd restarts".into()), ..Change::default() };
+            let mut items = vec![item("kubernetes.static-pods", "", Verdict::Change(change))];
+            turns.add(&mut items, |_| true, Gate::Turn(node.name.clone()));
+            Chain { owner: Owner::Node(node.name.clone()), items }
+        });
+        let plan = Plan { chains: chains.collect(), ..Plan::default() };
+        let seen = |node: &NodeSpec| (node.name.clone(), Observation::Seen(Box::new(world.seen.clone())));
+        let observations = &world.spec.control_planes().map(seen).collect();
+        let (spec, cluster) = (&world.spec, &world.cluster);
+        let input = Input { spec, steps: &BTreeMap::new(), cluster_steps: &[], observations, cluster };
+
+        let plan = passed(around_restarts(&input, plan));
+        let items = &plan.chains[1].items;
+        let kinds: Vec<&str> = items.iter().flat_map(|item| item.verdict.ops()).map(|op| op.kind).collect();
+        assert_eq!(kinds, ["proxy.divert", "static-pod.write", "api-server.wait", "proxy.return"]);
+        assert_eq!(items[0].waits, [Gate::Turn("cp1".parse().unwrap())]);
+        assert_eq!(items[2].opens.gates(), [Gate::Turn("cp2".parse().unwrap())]);
+        assert!(!format!("{:?}", items[0]).contains("w1"), "it didn't answer");
+    }
 }

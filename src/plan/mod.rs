@@ -1,6 +1,6 @@
 //! Planning: makes plans from the wanted and the observed state. Pure.
 
-mod away;
+pub mod away;
 mod basis;
 mod build;
 pub mod check;

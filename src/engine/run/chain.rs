@@ -47,6 +47,9 @@ pub(super) async fn run(run: &Run, chain: &Chain, gates: &Gates, forecast: &Fore
         opened: AtomicUsize::new(0),
     };
     let end = walk.items().await;
+    if let Err(End::Failed(failure)) = &end {
+        walk.return_traffic(failure).await;
+    }
     let (outcome, forgiven) = walk.conclude(&end);
     let is_node = chain.owner != Owner::Cluster;
     if is_node {
@@ -163,6 +166,22 @@ impl<'a> Walk<'a> {
         self.changed += 1;
         self.finished(item, Outcome::Changed, began.elapsed().as_secs_f64());
         Ok(())
+    }
+
+    /// After a failure, the proxies' own health checks decide again whether this node's API server gets requests.
+    async fn return_traffic(&self, failure: &Failure) {
+        let is_earlier = |item: &&Item| item.step != failure.step;
+        let later = self.chain.items.iter().skip_while(is_earlier).skip(1);
+        let mut calls = later.flat_map(|item| item.verdict.ops().iter().map(move |op| (item, op)));
+        let next = calls.find_map(|(item, op)| match &op.work {
+            Work::Cluster(call @ (ClusterOp::Divert { .. } | ClusterOp::Return { .. })) => Some((item, op, call)),
+            _ => None,
+        });
+        if let Some((item, op, call @ ClusterOp::Return { .. })) = next
+            && self.cluster_op(item, op, call).await.is_err()
+        {
+            self.remark(item, "the local proxies skip this API server for up to 20 more minutes".to_owned());
+        }
     }
 
     /// Passes an item with nothing left to run. Its gates open only after the items before it are done.

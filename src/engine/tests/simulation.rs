@@ -326,6 +326,7 @@ impl State {
             ClusterOp::RemoveEtcdMember { node, .. } => format!("remove member {node}"),
             ClusterOp::DeleteNode { node, .. } => format!("delete {node}"),
             ClusterOp::SpreadCoredns => "spread CoreDNS".to_owned(),
+            ClusterOp::Return { .. } => "return traffic".to_owned(),
             _ => return true,
         };
         if !self.attempt(what) {

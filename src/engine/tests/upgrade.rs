@@ -61,6 +61,16 @@ async fn failed_upgrade_keeps_the_old_version_in_the_inventory_and_resumes() {
     assert_eq!(cluster.spec().kubernetes().to_string(), "1.31.13");
 }
 
+#[tokio::test(start_paused = true)]
+async fn proxies_use_all_api_servers_again_after_a_failure() {
+    for (fails, returns) in [("cp1 upgrade.backup", 0), ("cp1 upgrade.kubeadm", 1)] {
+        let cluster = Simulation::new();
+        cluster.state().fails = Some(fails);
+        assert_ne!(upgrade(&cluster, "1.31.13").await.unwrap(), ExitStatus::Done);
+        assert_eq!(cluster.done().count("return traffic"), returns, "{fails}");
+    }
+}
+
 /// All nodes run the new version then, so only the cordon shows that something is left.
 #[tokio::test(start_paused = true)]
 async fn last_node_is_uncordoned_before_the_next_minor_version() {

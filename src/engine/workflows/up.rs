@@ -88,7 +88,7 @@ async fn build(desired: &Desired, survey: &Survey, inventory: &Path) -> Plan {
     }
     let mut plan = match roll(desired, survey).await {
         Some(roll) => roll,
-        None => plan::repair::unless_full(&input, plan::build(&input)),
+        None => plan::away::around_restarts(&input, plan::repair::unless_full(&input, plan::build(&input))),
     };
     plan.notices.extend(witness::notice(inventory, survey));
     plan

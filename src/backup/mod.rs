@@ -11,6 +11,7 @@ mod kept;
 mod lay;
 mod part;
 mod read;
+mod record;
 mod take;
 #[cfg(test)]
 pub mod testing;

@@ -10,11 +10,12 @@ use std::{
 use age::{Decryptor, IdentityFile};
 use sha2::{Digest, Sha256};
 
-use super::BackupError;
+use super::{BackupError, record::Finder};
 use crate::{
     model::{
         backup::{ArchiveName, MANIFEST, Manifest, Part, PartName, SCHEMA, SIGNATURE, SIGNER},
         ca::CaDigest,
+        format::Record,
         hex::hex,
     },
     pki::signer,
@@ -31,6 +32,8 @@ pub struct Verified {
     /// The CA that signed the manifest, if any. Anyone can sign with their own CA, so this only proves something if it's the CA
     /// of a cluster that the operator knows.
     pub signer: Option<CaDigest>,
+    /// The kbootstrap that managed the cluster, if [`verify`] has found its record.
+    pub managed_by: Option<Record>,
 }
 
 /// Decrypts an archive and compares all of it with its manifest. The snapshot must also match its own digest. Writes nothing.
@@ -38,7 +41,11 @@ pub struct Verified {
 /// # Errors
 /// The key doesn't fit, the archive was truncated, altered or renamed, or kbootstrap didn't create it.
 pub fn verify(path: &Path, identity: &Path) -> Result<Verified, BackupError> {
-    let verified = read(path, identity, |_, _| true)?;
+    let mut finder = Finder::default();
+    let verified = read(path, identity, |part, bytes| {
+        finder.read(part, bytes);
+        true
+    })?;
     let (name, own) = (path.file_name().unwrap_or_default().to_string_lossy(), own_name(&verified.manifest));
     // Files with other names were renamed by the operator.
     if ArchiveName::new(name.as_ref()).is_ok() && name != own {
@@ -47,7 +54,7 @@ pub fn verify(path: &Path, identity: &Path) -> Result<Verified, BackupError> {
             path.display()
         )));
     }
-    Ok(verified)
+    Ok(Verified { managed_by: finder.record(), ..verified })
 }
 
 /// The name that kbootstrap gives an archive, from the cluster and time in the manifest.
@@ -104,7 +111,7 @@ pub(super) fn read(
         }
     }
     files.end()?;
-    Ok(Verified { path: path.to_owned(), manifest, signer })
+    Ok(Verified { path: path.to_owned(), manifest, signer, managed_by: None })
 }
 
 fn altered(path: &Path) -> impl Fn(std::io::Error) -> BackupError + '_ {

@@ -116,7 +116,7 @@ pub async fn take(
             }
         }
         writer.finish(path)?;
-        Ok(Verified { path: path.to_owned(), manifest, signer: Some(signer) })
+        Ok(Verified { path: path.to_owned(), manifest, signer: Some(signer), managed_by: None })
     }
     .await;
     let _ = run(connection, &format!("rm -rf {DRAFTS}"), Duration::from_secs(60)).await;

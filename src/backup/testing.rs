@@ -60,7 +60,11 @@ pub fn head(manifest: &Manifest) -> Head {
 
 /// The files of a valid archive, in order.
 pub fn files() -> Vec<(String, Vec<u8>)> {
-    let contents = contents(9000);
+    files_of(contents(9000))
+}
+
+/// The same with these parts.
+pub fn files_of(contents: [(PartName, Vec<u8>); 2]) -> Vec<(String, Vec<u8>)> {
     let Head { manifest, signature, signer } = head(&manifest(&contents));
     let head = [(MANIFEST, manifest), (SIGNATURE, signature), (SIGNER, signer)];
     let head = head.into_iter().map(|(name, bytes)| (name.to_owned(), bytes));
@@ -69,16 +73,20 @@ pub fn files() -> Vec<(String, Vec<u8>)> {
 
 /// An archive with these files and the key that decrypts it. Anyone who knows the recipient can create one.
 pub fn forge(folder: &Path, files: &[(String, Vec<u8>)]) -> (PathBuf, PathBuf) {
+    encrypt(folder, &tar(files))
+}
+
+pub fn tar(files: &[(String, Vec<u8>)]) -> Vec<u8> {
     let mut tar = tar::Builder::new(Vec::new());
     for (name, bytes) in files {
         let mut header = tar::Header::new_gnu();
         header.set_size(bytes.len() as u64);
         tar.append_data(&mut header, name, bytes.as_slice()).unwrap();
     }
-    encrypt(folder, &tar.into_inner().unwrap())
+    tar.into_inner().unwrap()
 }
 
-/// The same for any bytes.
+/// Like [`forge`], for any bytes.
 pub fn encrypt(folder: &Path, plain: &[u8]) -> (PathBuf, PathBuf) {
     let (recipient, identity) = key(folder, "key");
     let recipient: x25519::Recipient = recipient.as_str().parse().unwrap();

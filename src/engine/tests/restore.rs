@@ -63,6 +63,19 @@ async fn failed_restore_starts_over() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn backup_of_a_newer_kbootstrap_is_refused() {
+    let cluster = Simulation::new();
+    let mut contents = testing::contents(9000);
+    let files =
+        [("etc/kubernetes/admin.conf", ""), ("etc/kbootstrap/format.toml", "format = 99\nkbootstrap = \"99.0.0\"")];
+    contents[1].1 = testing::tar(&files.map(|(name, text)| (name.to_owned(), text.into())));
+    let (path, identity) = testing::forge(cluster.folder.path(), &testing::files_of(contents));
+    let backup = (backup::verify(&path, &identity).unwrap(), identity);
+    let result = restore(&cluster, cluster.session(), options(&backup)).await;
+    cluster.assert_refused(result, "kbootstrap 99.0.0 (format 99) managed the cluster of this backup");
+}
+
+#[tokio::test(start_paused = true)]
 async fn doubtful_restores_change_nothing() {
     let cluster = Simulation::new();
     let run = async |options: Restore<'_>| restore(&cluster, cluster.session(), options).await;

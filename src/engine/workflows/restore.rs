@@ -12,6 +12,7 @@ use crate::{
     model::{
         backup::Manifest,
         cluster::ClusterSpec,
+        format::Record,
         name::{ClusterName, NodeName},
         plan::{Owner, Plan},
         step::{Action, StepKind},
@@ -51,6 +52,7 @@ impl<'a> Restore<'a> {
     /// The backup isn't the cluster's, or doesn't fit the inventory.
     pub fn check(self, session: &Session<'_>, spec: &ClusterSpec) -> Result<Checked<'a>, Failure> {
         self.is_trusted(session, spec)?;
+        self.is_not_newer()?;
         restore::fits(spec, &self.backup.manifest, self.destroyed)?;
         Ok(Checked(self))
     }
@@ -80,6 +82,16 @@ impl<'a> Restore<'a> {
         let age = backup::age(self.backup.manifest.age(OffsetDateTime::now_utc().unix_timestamp()));
         session.say(&format!("The backup is from cluster {cluster}, taken {taken} on {node} ({age} ago); {said}."));
         Ok(())
+    }
+
+    /// New machines have no record that would stop this program.
+    fn is_not_newer(&self) -> Result<(), Error> {
+        let own = Record::own();
+        let Some(newer) = self.backup.managed_by.filter(|record| record.is_newer_than(&own)) else { return Ok(()) };
+        Err(failed()
+            .cause(format!("{newer} managed the cluster of this backup; this is {own}, and could undo its changes"))
+            .hint(format!("install kbootstrap {} or newer", newer.kbootstrap))
+            .exit(ExitStatus::Usage))
     }
 
     fn confirm(&self, change: &Change<'_>) -> Result<(), Error> {

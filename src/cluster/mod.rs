@@ -91,7 +91,7 @@ fn coredns(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
     }
     if let Some(live) = live {
         let nodes: std::collections::BTreeSet<&String> =
-            live.coredns_pods.values().filter_map(|pod| pod.node.as_ref()).collect();
+            live.coredns_replicas().filter_map(|(_, pod)| pod.node.as_ref()).collect();
         let takers = live.nodes.values().filter(|node| node.takes_system_pods()).count();
         let all_joined = spec.nodes.iter().all(|node| live.nodes.contains_key(&node.name));
         if live.coredns.as_ref().is_some_and(|rollout| rollout.desired < 2) && all_joined && takers >= 2 {

@@ -112,6 +112,14 @@ fn coredns_is_spread_if_two_nodes_can_run_it() {
     assert!(matches!(verdict(&world, Action::CorednsSpread, false), Verdict::Satisfied));
 }
 
+/// As after `etcd recover`: the pods will start on the only node, before the others have joined again.
+#[test]
+fn coredns_on_deleted_nodes_does_not_count() {
+    let mut world = healthy();
+    world.live_mut().nodes.retain(|name, _| name.as_str() == "cp1");
+    assert_eq!(change(verdict(&world, Action::CorednsSpread, false)).ops[0].kind, "cluster.coredns");
+}
+
 #[test]
 fn bootstrap_tokens_are_deleted() {
     let mut world = healthy();

@@ -79,6 +79,14 @@ pub struct Live {
     pub untested: BTreeSet<NodeName>,
 }
 
+impl Live {
+    /// The pods of CoreDNS by name. Those of a deleted node stay in the API for about a minute, even as ready, and don't count.
+    pub fn coredns_replicas(&self) -> impl Iterator<Item = (&String, &PodSeen)> {
+        let exists = |node: &String| self.nodes.keys().any(|name| name.as_str() == node);
+        self.coredns_pods.iter().filter(move |(_, pod)| pod.node.as_ref().is_none_or(exists))
+    }
+}
+
 /// Identifies an object in the API; shown as `DaemonSet/kube-flannel/kube-flannel-ds`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ObjectRef {

@@ -123,12 +123,13 @@ fn coredns(live: &Live) -> Condition {
     let Some(deployment) = &live.coredns else {
         return Condition::of("coredns", &[String::from("it isn't deployed")], String::new);
     };
-    let ready: Vec<&PodSeen> = live.coredns_pods.values().filter(|pod| pod.ready).collect();
+    let pods = || live.coredns_replicas().map(|(_, pod)| pod);
+    let ready: Vec<&PodSeen> = pods().filter(|pod| pod.ready).collect();
     let on: BTreeSet<&str> = ready.iter().filter_map(|pod| pod.node.as_deref()).collect();
     let room = live.nodes.values().filter(|node| node.takes_system_pods()).count();
     let mut missing = Vec::new();
     if ready.len() < usize::try_from(deployment.desired).unwrap_or(usize::MAX) {
-        let why = live.coredns_pods.values().filter(|pod| !pod.going).find_map(|pod| pod.why.as_deref());
+        let why = pods().filter(|pod| !pod.going).find_map(|pod| pod.why.as_deref());
         missing.push(format!(
             "{} of {} pods are ready: {}",
             ready.len(),

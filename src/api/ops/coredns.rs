@@ -84,7 +84,7 @@ fn verdict(live: &Live) -> Verdict {
     if live.nodes.values().filter(|node| node.takes_system_pods()).count() < 2 {
         return Verdict::Wait("fewer than two nodes can run CoreDNS");
     }
-    let pods: Vec<(&String, &PodSeen)> = live.coredns_pods.iter().filter(|(_, pod)| !pod.going).collect();
+    let pods: Vec<(&String, &PodSeen)> = live.coredns_replicas().filter(|(_, pod)| !pod.going).collect();
     let Some(nodes) = pods.iter().map(|(_, pod)| pod.node.as_deref()).collect::<Option<Vec<&str>>>() else {
         return Verdict::Wait("a replica isn't on a node yet");
     };

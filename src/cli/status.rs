@@ -204,7 +204,8 @@ fn shown(seen: &ControlPlanes, cluster: &Cluster) -> Shown {
     let nodes = names.iter().chain(foreign).map(|name| node(seen, cluster, live, name)).collect();
     let told = believed::etcd(spec, cluster.live(), facts(&seen.observations));
     let members = Members::of(&settled, cluster, &seen.observations);
-    let found = members.findings().map(|(.., found)| (found.reason, found.hint));
+    let found = members.findings().map(|(.., found)| found).chain(members.silent_majority());
+    let found = found.map(|found| (found.reason, found.hint));
     let full = told.iter().any(|etcd| etcd.is_full()).then(|| (FULL.0.to_owned(), FULL.1.to_owned()));
     let causes: Vec<String> = found.chain(full).map(|(cause, hint)| format!("{cause}. To repair: {hint}")).collect();
     let mut all = Vec::new();

@@ -89,6 +89,20 @@ impl<'a> Members<'a> {
         })
     }
 
+    /// What to do if there is no quorum because machines don't answer, although another one has the data.
+    pub fn silent_majority(&self) -> Option<Refusal> {
+        let silent = self.all.iter().filter(|(_, state)| *state == State::Silent);
+        let silent: Vec<&str> = silent.map(|(name, _)| name.as_str()).collect();
+        let is_left = self.all.iter().any(|(_, state)| state.has_data());
+        (!self.has_quorum && is_left && self.all.len() - silent.len() < quorum(self.all.len())).then(|| {
+            Refusal::new(
+                format!("etcd has no quorum without its members on {}", silent.join(" and ")),
+                "bring these machines back. If they are gone for good, `kbootstrap etcd recover` continues with the data of a \
+                 member that is left",
+            )
+        })
+    }
+
     fn hint(&self, name: &NodeName, trouble: &Trouble) -> String {
         let count = |is: fn(&State) -> bool| self.all.iter().filter(|(_, state)| is(state)).count();
         let left = self.all.len() - count(State::has_lost_data);

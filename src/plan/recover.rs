@@ -49,17 +49,21 @@ pub fn build(input: &Input<'_>, terms: &Terms) -> Plan {
 
 /// The member whose data counts, if there is no way back to a majority.
 fn survivor<'a>(input: &Input<'_>, members: &Members<'a>, terms: &Terms) -> Result<&'a NodeName, Refusal> {
+    let is_out_of_reach = |state: &State| matches!(state, State::Silent | State::Down(Trouble::Unmounted(_)));
+    let unnamed = members.all.iter().filter(|(name, state)| is_out_of_reach(state) && !terms.destroyed.contains(name));
+    let unnamed: Vec<&str> = unnamed.map(|(name, _)| name.as_str()).collect();
+    if !unnamed.is_empty() {
+        return Err(Refusal::new(
+            format!("the data of the etcd member on {} can't be reached, and may be newer", unnamed.join(" and ")),
+            format!(
+                "bring it back if you can. If the machine is powered off for good or its disk is destroyed, pass \
+                 --destroyed {}: old members that return would act as the same cluster",
+                unnamed.join(" --destroyed ")
+            ),
+        ));
+    }
     for (name, state) in &members.all {
         match (state, terms.destroyed.contains(name)) {
-            (State::Silent | State::Down(Trouble::Unmounted(_)), false) => {
-                return Err(Refusal::new(
-                    format!("the data of the etcd member on {name} can't be reached, and may be newer"),
-                    format!(
-                        "bring it back if you can. If the machine is powered off for good or its disk is destroyed, pass \
-                         --destroyed {name}: old members that return would act as the same cluster"
-                    ),
-                ));
-            }
             // The operator may know that its data is the cause.
             (State::Down(Trouble::Crashes(_)), true) => {}
             (state, true) if state.has_data() => {

@@ -21,7 +21,7 @@ pub struct Recover {
     #[command(flatten)]
     machines: Machines,
 
-    /// Member whose data is used; default: the only control plane that has data
+    /// Member to continue with; default: the only control plane that has data
     #[arg(long, value_name = "NAME", value_hint = ValueHint::Hostname)]
     from: Option<NodeName>,
 

@@ -11,7 +11,7 @@ use crate::{
     plan::recover::{self, Terms},
 };
 
-/// Recovers etcd unless it has a quorum. Then does what `up` does, if members are missing.
+/// Recovers etcd unless it has a quorum. Then does what `up` does, if members are missing that can join again.
 ///
 /// # Errors
 /// What prevents the change, or what failed.
@@ -20,16 +20,20 @@ pub async fn run(session: &Session<'_>, desired: &Desired, terms: Terms) -> Resu
         let cause = format!("{} has no node {name}", session.inventory.display());
         return Err(failed().cause(cause).hint("check the name").exit(ExitStatus::Usage).into());
     }
-    let mut recover = Recover { terms, lacks_members: false, gone: Vec::new() };
+    let mut recover = Recover { terms, lacking: 0, gone: Vec::new() };
     let recovered = session.run(desired, &mut recover).await?;
     if !session.continues_after(recovered) {
         return Ok(recovered);
     }
-    if !recover.lacks_members {
+    if recover.lacking == 0 {
         session.say("etcd has a quorum and all of its members, so there is nothing to recover.");
         return Ok(recovered);
     }
-    let (ended, _) = up::run(session, desired).await?;
+    session.say("etcd has a quorum, and the cluster accepts writes again.");
+    let ended = match recover.lacking == recover.gone.len() {
+        true => ExitStatus::Partial,
+        false => up::run(session, desired).await?.0,
+    };
     for name in &recover.gone {
         session.say(&format!(
             "{name} is no longer part of the cluster. Give it a new machine and run `kbootstrap up`, or run `kbootstrap node \
@@ -41,8 +45,8 @@ pub async fn run(session: &Session<'_>, desired: &Desired, terms: Terms) -> Resu
 
 struct Recover {
     terms: Terms,
-    /// Whether the last observation found fewer voters than the inventory needs.
-    lacks_members: bool,
+    /// How many of the inventory's members had no vote in the last observation.
+    lacking: usize,
     /// The destroyed machines that it didn't reach.
     gone: Vec<String>,
 }
@@ -59,7 +63,7 @@ impl Workflow for Recover {
             let cause = "no control plane has credentials from the CA that the inventory names (`ca-sha256`)";
             return Err(failed().cause(cause).hint("check that the inventory belongs to these machines").into());
         }
-        self.lacks_members = recover::former(&input).next().is_some();
+        self.lacking = recover::former(&input).count();
         let is_silent = |name| !matches!(survey.observations.get(name), Some(Observation::Seen(_)));
         let gone =
             recover::former(&input).filter(|node| self.terms.destroyed.contains(&node.name) && is_silent(&node.name));

@@ -187,6 +187,16 @@ fn recovery_needs_a_majority_that_is_gone_for_good() {
 }
 
 #[test]
+fn majority_that_is_off_leads_to_recover_with_all_its_names() {
+    let hint = |three: &Three| Members::of(&three.spec, &three.cluster, &three.observations).silent_majority();
+    assert!(hint(&Three::without_quorum().silent("cp2")).is_none());
+    let three = Three::without_quorum().silent("cp2").silent("w1");
+    assert!(hint(&three).unwrap().hint.contains("`kbootstrap etcd recover`"));
+    assert!(refusal(&three.recover(None, &[])).contains("--destroyed cp2 --destroyed w1"));
+    assert!(hint(&three.silent("cp1")).is_none(), "it may be the operator's network");
+}
+
+#[test]
 fn witness_survives_only_on_request() {
     let mut three = Three::without_quorum().down("cp1", Trouble::Empty).down("cp2", Trouble::Corrupt(String::new()));
     assert!(refusal(&three.recover(None, &[])).contains("--from w1"));

@@ -36,6 +36,10 @@ impl Ls {
         rows.sort_by(|a, b| (b.at, &b.path, &a.node).cmp(&(a.at, &a.path, &b.node)));
         match output.format() {
             Format::Json => output.document(&ui::json::backups(&rows))?,
+            Format::Human if rows.is_empty() && place.is_dir() => output.say(&format!(
+                "No backups in the folder {}. To list those on the control planes, pass an inventory.",
+                place.display()
+            )),
             Format::Human if rows.is_empty() => output.say("No backups found. To take one: kbootstrap backup"),
             Format::Human => output.result(&ui::backups(&rows))?,
         }

@@ -26,6 +26,8 @@ in_root chown -R ubuntu:ubuntu /home/ubuntu
 cp "$ASSET_KEYS/ca.crt" "$OUT/usr/local/share/ca-certificates/kbootstrap-lab.crt"
 in_root update-ca-certificates
 
+# debootstrap's source is for the recipes that download packages (apt.sh).
+mv "$OUT/etc/apt/sources.list"{,.debian}
 echo 'deb [trusted=yes] http://10.77.0.3/debian ./' > "$OUT/etc/apt/sources.list"
 # The lab's nodes share one disk, and pulling the plug on a node leaves the page cache: syncing shows nothing here.
 echo force-unsafe-io > "$OUT/etc/dpkg/dpkg.cfg.d/lab"

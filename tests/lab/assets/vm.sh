@@ -1,8 +1,6 @@
 # vm.sh [ubuntu]: the disk of a VM with Debian 13, like a cloud image but without cloud-init, and the packages that kbootstrap
 # installs on it. It's set up like the root of the containers (root.sh), but dpkg syncs its writes. With `ubuntu`, the disk also
 # has what Ubuntu servers have (vm/ubuntu.sh).
-site=$(apt-get indextargets --format '$(SITE)' 'Identifier: Packages' 'Release: bookworm' 'Component: main' | head -n 1)
-[ -n "$site" ] || { echo "this machine has no apt source of Debian 12 (bookworm, main), or no lists of it yet: apt-get update" >&2; exit 1; }
 work=$(mktemp -d "$OUT/.work.XXXX")
 trap 'rm -rf --one-file-system "$work"' EXIT
 root=$work/root archives=$work/root/var/cache/apt/archives
@@ -27,7 +25,7 @@ packages=(
   systemd systemd-sysv init udev dbus libpam-systemd openssh-server sudo
   iproute2 nftables iputils-ping netbase kmod procps util-linux ca-certificates curl less e2fsprogs perl chrony
 )
-debootstrap --variant=minbase --include="$(IFS=,; echo "${packages[*]}")" trixie "$root" "$site"
+debootstrap --variant=minbase --include="$(IFS=,; echo "${packages[*]}")" trixie "$root"
 # If the kernel is missing, fail now and not when a VM boots.
 ls -l "$root"/boot/{vmlinuz,initrd.img}-*
 in_apt update
@@ -40,6 +38,8 @@ else
   # The packages of src/render/packages.rs, with everything that they need.
   in_apt install --download-only --no-install-recommends ca-certificates conntrack curl ebtables ethtool iproute2 iptables kmod \
     socat util-linux containerd runc haproxy age chrony
+  # For a lab inside the VM (LAB_TOOLS in lib/host.sh).
+  in_apt install --download-only --no-install-recommends systemd-container nginx-light docker-registry dnsmasq-base jq
   publish trixie
 fi
 echo 'deb [trusted=yes] http://10.77.0.3/trixie ./' > "$root/etc/apt/sources.list"

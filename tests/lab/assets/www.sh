@@ -1,8 +1,8 @@
-# www.sh: the nodes' mirror of Debian's packages, and a newer containerd.
+# www.sh: the nodes' mirror of Debian's packages, with a newer containerd if that is among the assets that it needs.
 # Hard links: it is all on one file system, and none of it ever changes.
 cp -al "$ASSET_MIRROR" "$OUT/debian"
+[ -n "${ASSET_CONTAINERD-}" ] || exit 0
 cp -l "$ASSET_CONTAINERD"/*.deb "$OUT/debian/"
-cp "$ASSET_KEYS/fingerprint" "$OUT/fingerprint"
 
 # An index of both. Those that are linked are the mirror's own.
 cd "$OUT/debian"

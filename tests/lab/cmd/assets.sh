@@ -2,6 +2,7 @@
 # summary: Build everything that a lab serves (packages, images, node root), once
 . "$(dirname "$0")/../lib/common.sh"
 . "$LAB_DIR/lib/assets.sh"
+. "$LAB_DIR/lib/build.sh"
 . "$LAB_DIR/lib/host.sh"
 
 quiet=
@@ -15,7 +16,7 @@ case ${1-} in
     cat << HELP
 Usage: lab assets [--quiet] [--all | NAME…]
 
-Builds everything that the lab serves, or only the named assets and what they need, in
+Builds what the tests need without --long, or only the named assets and what they need, in
   $LAB_CACHE
 Assets that exist already are skipped. If it's interrupted, the next run continues.
 
@@ -40,6 +41,7 @@ want() {
   local need
   [ -n "${ASSET_DIGEST[$1]-}" ] || usage_error "no asset \`$1\` (\`lab assets --help\` lists them)"
   wanted[$1]=1
+  ! is_built "$1" || return 0
   for need in ${ASSET_NEEDS[$1]}; do want "$need"; done
 }
 names=("${@:-${ASSET_DEFAULT[@]}}")
@@ -49,7 +51,7 @@ for name in "${names[@]}"; do want "$name"; done
 missing=()
 for name in "${ASSET_NAMES[@]}"; do
   [ -n "${wanted[$name]-}" ] || continue
-  [ -d "$LAB_CACHE/$name-${ASSET_DIGEST[$name]}" ] || missing+=("$name")
+  is_built "$name" || missing+=("$name")
 done
 if [ ${#missing[@]} = 0 ]; then
   [ -n "$quiet" ] || say "The lab's assets are complete: $LAB_CACHE"
@@ -58,14 +60,17 @@ fi
 
 need_root
 need_space
-need_host_tools
-say "Building ${#missing[@]} of the lab's ${#wanted[@]} assets in $LAB_CACHE (all of them: about 30 minutes on 2 cores)"
+need_host
+command -v go > /dev/null || die "Go is missing: install it from go.dev/dl"
+need_host_tools "${BUILD_TOOLS[@]}"
 trap 'interrupted 130' INT
 trap 'interrupted 143' TERM HUP
-start=$SECONDS position=0
-[ -z "${wanted[keys]-}" ] || [ "${ASSET_DIGEST[keys]}" != none ] || make_keys "[1/${#missing[@]}]"
-for name in "${missing[@]}"; do
-  position=$((position + 1))
-  build_asset "$name" "[$position/${#missing[@]}]"
-done
+start=$SECONDS
+mkdir -p "$LAB_CACHE/lock"
+if [ "${missing[0]}" = keys ]; then
+  make_keys
+  missing=("${missing[@]:1}")
+fi
+say "Building ${#missing[@]} of the lab's assets in $LAB_CACHE"
+build_assets "${missing[@]}"
 say "The lab's assets are complete: $LAB_CACHE ($(duration $((SECONDS - start))))"

@@ -18,8 +18,8 @@ HELP
   *) usage_error "no argument \`$1\` (\`lab check-assets --help\`)" ;;
 esac
 need_root
-need_host_tools
-for name in tls images www root; do
+need_host_tools "${LAB_TOOLS[@]}" skopeo:skopeo curl:curl gpg:gnupg
+for name in keys tls images www root; do
   folder=$(asset "$name")
   declare "$name=$folder"
 done
@@ -69,6 +69,7 @@ docker-registry serve registry.yml > registry.log 2>&1 < /dev/null &
 nginx -c "$PWD/nginx.conf" > nginx.log 2>&1 < /dev/null &
 for _ in $(seq 50); do curl -s --cacert "$tls/ca.crt" https://registry.k8s.io/v2/ > /dev/null && break; sleep 0.1; done
 
+read_assets
 failed=0
 ok() { printf '  %-68s %s\n' "$1" "${2-ok}"; }
 bad() { printf '  %-68s FAILED\n' "$1"; tail -n 5 "$2" | sed 's/^/    /'; failed=1; }
@@ -97,7 +98,7 @@ echo "Images:"
 # The arguments of each built release: VERSION ETCD COREDNS PAUSE …
 built=()
 for name in "${ASSET_NAMES[@]}"; do
-  case $name in release-*) [ ! -d "$LAB_CACHE/$name-${ASSET_DIGEST[$name]}" ] || built+=("${ASSET_RECIPE[$name]#release }") ;; esac
+  case $name in release-*) ! is_built "$name" || built+=("${ASSET_RECIPE[$name]#release }") ;; esac
 done
 check_etcd() {
   check_image "etcd:$1-0" /usr/local/bin/etcd --version
@@ -118,12 +119,8 @@ check_etcd 3.5.34
 check_image flannel-io/flannel:v0.28.11 /opt/bin/flanneld --version
 check_image flannel-io/flannel-cni-plugin:v1.10.0-flannel1 cp /flannel /tmp/flannel
 for v in v2.11.1 v2.11.1-lab; do check_image "cloudnativelabs/kube-router:$v" /usr/local/bin/kube-router --version; done
-case $all_images in
-  */platform-*)
-    check_image metrics-server/metrics-server:v0.8.1 /metrics-server --version
-    check_image rancher/local-path-provisioner:v0.0.37 /usr/bin/local-path-provisioner --version
-    ;;
-esac
+if is_built image-metrics; then check_image metrics-server/metrics-server:v0.8.1 /metrics-server --version; fi
+check_image rancher/local-path-provisioner:v0.0.37 /usr/bin/local-path-provisioner --version
 check_image e2e-test-images/agnhost:2.47 /agnhost --version
 check_image e2e-test-images/busybox:1.36.1-1 sh -c 'busybox --list | while read a; do command -v "$a" > /dev/null || { echo "no $a"; exit 1; }; done'
 for image in kube-proxy:v1.30.3 flannel-io/flannel:v0.28.11 cloudnativelabs/kube-router:v2.11.1; do
@@ -164,5 +161,5 @@ for release in "${built[@]}"; do
   check "kubeadm's images are served" sh -c "chroot node kubeadm config images list --kubernetes-version v$version | xargs -n1 -I{} skopeo inspect --cert-dir authority docker://{}"
 done
 check "crictl" in_node crictl --version
-check "the key's fingerprint" sh -c "gpg --show-keys --with-colons node/etc/apt/keyrings/kubernetes.gpg | grep -F \"\$(cat '$www/fingerprint')\""
+check "the key's fingerprint" sh -c "gpg --show-keys --with-colons node/etc/apt/keyrings/kubernetes.gpg | grep -F \"\$(cat '$keys/fingerprint')\""
 exit "$failed"

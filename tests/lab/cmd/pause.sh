@@ -15,6 +15,6 @@ begin_change
 need_nodes "${ARGS[@]}"
 for node in "${ARGS[@]}"; do
   need_power "$node"
-  cgroup_freeze "$node" FROZEN
+  cgroup_freeze "$node"
   say "$node is paused"
 done

@@ -13,6 +13,6 @@ begin_change
 need_nodes "${ARGS[@]}"
 for node in "${ARGS[@]}"; do
   need_power "$node"
-  cgroup_freeze "$node" THAWED
+  cgroup_thaw "$node"
   say "$node is running"
 done

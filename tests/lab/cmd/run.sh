@@ -15,8 +15,7 @@ parse_id_first "$@"
 need_root
 need_lab
 [ ${#ARGS[@]} -gt 0 ] || usage_error "run what? (\`lab run --help\`)"
-cgroup_make run pids freezer
-cgroup_join run $$ pids freezer
+cgroup_enter run
 # `ip netns exec` gives the command its own mounts, so only this command uses the lab's name server.
 # shellcheck disable=SC2016
 exec ip netns exec "$NETNS" bash -c 'mount --bind "$0" /etc/resolv.conf && exec "$@"' "$STATE/resolv.conf" "${ARGS[@]}"

@@ -26,6 +26,7 @@ Boots the nodes cp1… and w1…, and waits for SSH. If the lab's assets don't e
   --strict-sources      drop packets that don't have the sending node's source address, as clouds do
   --dual-stack          give each node an IPv6 address, too: 10.77.0.11 gets fd00:77:1::11; not for VMs
   --load-balancer       run HAProxy at api.lab.test:6443 for the API servers
+  --debian-containerd   serve only Debian's containerd 1.6, and not also 2.2, which the lab has to compile
   --disk SIZE           size of each node's disk (default 20G); only used blocks take up space
   --restore NAME        boot from disks that `lab save NAME` saved, with the nodes of that lab
   --kubernetes VERSION  version in the inventory (default 1.30.3)
@@ -37,6 +38,7 @@ HELP
 }
 
 control_planes=3 workers=2 subnets=1 strict=0 dual_stack=0 balancer=0 disk=20G restore='' kubernetes=1.30.3 owner='' variants=()
+www=www
 declare -A vms=()
 parse_id "$@"
 set -- "${ARGS[@]}"
@@ -48,6 +50,7 @@ while [ $# -gt 0 ]; do
     --strict-sources) strict=1; shift; continue ;;
     --dual-stack) dual_stack=1; shift; continue ;;
     --load-balancer) balancer=1; shift; continue ;;
+    --debian-containerd) www="www-debian"; shift; continue ;;
     --control-planes) control_planes=$(value "$@"); number "$1" "$control_planes" ;;
     --workers) workers=$(value "$@"); number "$1" "$workers" ;;
     --subnets) subnets=$(value "$@") ;;
@@ -81,22 +84,22 @@ for node in "${!vms[@]}"; do
 done
 
 need_root
-[ -d /sys/fs/cgroup/freezer ] || die "the lab needs cgroup v1 (/sys/fs/cgroup/freezer doesn't exist)"
+need_host
 if [ -n "$restore" ]; then
   ((${#variants[@]} + ${#vms[@]} == 0)) || usage_error "--variant and --vm don't work with --restore: saved nodes stay what they are"
   need_save "$restore"
   read -r subnets strict dual_stack balancer < "$(save_folder "$restore")/shape"
   while read -r node vm; do vms[$node]=$vm; done < <(awk 'NF > 5 { print $1, $6 }' "$(save_folder "$restore")/nodes")
 fi
-HOST_TOOLS="$HOST_TOOLS nft:nftables"
-if [ "$balancer" = 1 ]; then HOST_TOOLS="$HOST_TOOLS haproxy:haproxy"; fi
+if [ "$balancer" = 1 ]; then LAB_TOOLS+=(haproxy:haproxy); fi
 # Only what this cluster needs. The lab also serves other releases of Kubernetes that exist.
-assets=(tls root www images "release-${kubernetes%.*}")
+assets=(tls root "$www" images "release-${kubernetes%.*}")
 if [ ${#vms[@]} -gt 0 ]; then
-  HOST_TOOLS="$HOST_TOOLS qemu-system-x86_64:qemu-system-x86"
+  LAB_TOOLS+=(qemu-system-x86_64:qemu-system-x86)
   assets+=("${vms[@]}")
 fi
-need_host_tools
+need_host_tools "${LAB_TOOLS[@]}"
+prepare_kernel
 bash "$LAB_DIR/cmd/assets.sh" --quiet "${assets[@]}"
 
 start=$EPOCHREALTIME
@@ -122,8 +125,7 @@ mkdir -p "$STATE"
 echo $$ > "$STATE/up.pid"
 mkdir -p "$STATE/node"
 chmod 755 "$STATE"
-cgroup_make tool pids freezer
-cgroup_join tool $$ pids freezer
+cgroup_enter tool
 if [ -n "$owner" ]; then process_identity "$owner" > "$STATE/owner" || die "--owner $owner: there is no such process"; fi
 
 if [ -n "$restore" ]; then
@@ -141,7 +143,7 @@ write_ssh_config
 echo nameserver 10.77.0.1 > "$STATE/resolv.conf"
 write_inventory
 network_make "$subnets" "$strict" "$dual_stack"
-services_start
+services_start "$www"
 if [ "$balancer" = 1 ]; then balancer_start; fi
 for node in $(node_names); do
   [ -n "$restore" ] || disk_make "$node" "$disk"

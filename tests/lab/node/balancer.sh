@@ -25,7 +25,7 @@ C
   awk '$3 == "control-plane" { print "  server", $1, $2 ":6443" }' "$STATE/nodes" >> "$config"
   service balancer haproxy -db -f "$config"
   until [ -n "$(in_lab ss -Hltn src 10.77.0.4:6443)" ]; do
-    ((SECONDS - start < 10)) || { tail -n 5 "$STATE/services/balancer.log" >&2; die "the load balancer doesn't respond"; }
+    ((SECONDS - start < 60)) || { tail -n 5 "$STATE/services/balancer.log" >&2; die "the load balancer doesn't respond"; }
     sleep 0.1
   done
 }

@@ -30,7 +30,7 @@ node_runs() { [ -n "$(cgroup_pids "$1")" ]; }
 node_state() {
   if ! node_runs "$1"; then
     echo off
-  elif [ "$(cgroup_state "$1")" != THAWED ]; then
+  elif cgroup_is_frozen "$1"; then
     echo paused
   else
     echo running
@@ -89,10 +89,9 @@ answers() {
 
 # wait_for_ssh NODE…: if a node doesn't respond in time, shows its console and fails.
 wait_for_ssh() {
-  local limit start=$SECONDS node
+  # Enough for an emulated CPU, in a node or in this machine. A node that has stopped is noticed at once.
+  local limit=600 start=$SECONDS node
   for node; do
-    # The CPU of a VM is emulated.
-    if is_vm "$node"; then limit=600; else limit=60; fi
     until answers "$node"; do
       node_runs "$node" || boot_failed "$node" "stopped during boot"
       ((SECONDS - start < limit)) || boot_failed "$node" "doesn't accept SSH after ${limit}s"

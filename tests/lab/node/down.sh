@@ -4,7 +4,7 @@
 take_down() {
   # This command may be in the lab's cgroup itself (after a failed `up`, or in `lab run … lab down`).
   if cgroup_exists; then
-    for c in pids freezer; do echo $$ > "/sys/fs/cgroup/$c/cgroup.procs"; done
+    cgroup_leave
     cgroup_kill
   fi
   network_remove

@@ -92,8 +92,7 @@ begin_change() {
   need_root
   need_lab
   lock_lab
-  cgroup_make tool pids freezer
-  cgroup_join tool $$ pids freezer
+  cgroup_enter tool
 }
 
 lock_lab() { take_lock "$LAB_STATE_ROOT/.lock-$ID" "another command is using lab \`$ID\`; waiting for it"; }

@@ -21,6 +21,9 @@ mkdir -p "$disk"/{upper,work,containerd,docker,kubelet}
 mount -t overlay overlay -o "lowerdir=$lower,upperdir=$disk/upper,workdir=$disk/work" "$root"
 give_identity "$root" "$disk"
 apply_variants "$root" "$disk"
+# kubeadm checks the kernel's configuration, and the kernels of distributions don't have it in /proc.
+config=/boot/config-$(uname -r)
+[ ! -e "$config" ] || install -D -m 644 "$config" "$root$config"
 # Keep /tmp on disk, as on a virtual machine.
 export SYSTEMD_NSPAWN_TMPFS_TMP=0 SYSTEMD_SECCOMP=0 SYSTEMD_NSPAWN_API_VFS_WRITABLE=1 SYSTEMD_NSPAWN_USE_CGNS=1
 # Overlays can't be stacked, so the container runtimes and the kubelet get plain folders on the same disk.

@@ -5,10 +5,11 @@
 # mount belongs to the service and disappears with it.
 merged=(sh -c 'mount -t overlay overlay -o "ro,lowerdir=$1" "$2" && shift 2 && exec "$@"' merged)
 
+# services_start ASSET: with Debian's packages from this asset.
 services_start() {
   local dir=$STATE/services tls images packages www
   # Look up the assets here, so that a missing one is reported immediately.
-  tls=$(asset tls) www=$(asset www) images=$(asset images)/images
+  tls=$(asset tls) www=$(asset "$1") images=$(asset images)/images
   images=$images:$(releases images | paste -s -d :)
   packages=$www:$(releases pkgs | paste -s -d :)
   # Files under www/ replace files of the package server with the same path, so that a test can publish another key.
@@ -51,7 +52,7 @@ Y
     --address=/pkgs.k8s.io/download.docker.com/10.77.0.3
   local start=$SECONDS
   until services_answer; do
-    ((SECONDS - start < 10)) || { tail -n 5 "$dir"/*.log >&2; die "the lab's services don't respond"; }
+    ((SECONDS - start < 60)) || { tail -n 5 "$dir"/*.log >&2; die "the lab's services don't respond"; }
     sleep 0.1
   done
 }

@@ -75,7 +75,7 @@ S
 
 # The inventory has only what can't be kbootstrap's default: the lab signs packages with its own key. In containers,
 # kube-proxy would fail because the kernel's connection table can't be resized in a network namespace, and kubelet 1.35 and
-# newer refuses cgroup v1 unless it's told not to. They also share this machine's disk, where kubelet's limits in percent would
+# newer refuses a machine with cgroup v1 unless it's told not to. They also share this machine's disk, where kubelet's limits in percent would
 # evict pods and delete images although there is enough space.
 write_inventory() {
   local name address role zone
@@ -90,7 +90,7 @@ key = "$STATE/id_ed25519"
 known-hosts = "$STATE/known_hosts"
 
 [repository]
-key-fingerprint = "$(cat "$(asset www)/fingerprint")"
+key-fingerprint = "$(cat "$(asset keys)/fingerprint")"
 T
   if awk 'NF == 5 { found = 1 } END { exit !found }' "$STATE/nodes"; then
     cat >> "$STATE/inventory.toml" << T

@@ -7,7 +7,7 @@ use std::thread;
 use std::time::Duration;
 
 use crate::lab::running::{Running, is};
-use crate::lab::{Lab, Outcome, Shape, asset, cache, lab_command, until};
+use crate::lab::{Lab, Outcome, Shape, asset, build_assets, cache, until};
 use crate::platform::up;
 
 const METRICS: &str = "metrics-server = true\n";
@@ -16,7 +16,7 @@ const STORAGE: &str = "local-storage = true\n";
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn components_are_installed_and_removed() {
-    Outcome::of(lab_command(&["assets", "platform"])).success();
+    build_assets(&["image-metrics", "image-storage"]);
     let lab = Lab::up("catalogue", Shape::of(1, 1));
     let inventory = fs::read_to_string(lab.inventory()).expect("an inventory");
     let write = |components: &str| {
@@ -30,15 +30,7 @@ fn components_are_installed_and_removed() {
         nodes.lines().count() == 2 && !nodes.contains("unknown")
     });
 
-    lab.kubectl("cp1", &format!("apply -f - <<'Y'\n{}\nY", include_str!("catalogue/store.yaml"))).success();
-    let starts = || {
-        let is_ready = || lab.kubectl("cp1", "-n store wait --for=condition=Ready pod/db-0 --timeout=5s").ok();
-        until("the database is ready", Duration::from_secs(120), is_ready);
-        lab.kubectl("cp1", "-n store exec db-0 -- cat /data/starts").success()
-    };
-    assert_eq!(starts(), "db-0");
-    lab.kubectl("cp1", "-n store delete pod db-0").success();
-    assert_eq!(starts(), "db-0\ndb-0", "the volume has kept its data");
+    volume_keeps_its_data(&lab);
 
     lab.kubectl("cp1", "delete apiservice v1beta1.metrics.k8s.io").success();
     let plan = lab.kbootstrap(&["plan", &lab.inventory().display().to_string()]).success();
@@ -58,7 +50,21 @@ fn components_are_installed_and_removed() {
     write("");
     up(&lab, &["--prune"]);
     assert_eq!(lab.kubectl("cp1", "get storageclasses -o name").success(), "");
-    assert_eq!(starts(), "db-0\ndb-0", "volumes stay");
+    assert_eq!(starts(&lab), "db-0\ndb-0", "volumes stay");
+}
+
+pub fn volume_keeps_its_data(lab: &Lab) {
+    lab.kubectl("cp1", &format!("apply -f - <<'Y'\n{}\nY", include_str!("catalogue/store.yaml"))).success();
+    assert_eq!(starts(lab), "db-0");
+    lab.kubectl("cp1", "-n store delete pod db-0").success();
+    assert_eq!(starts(lab), "db-0\ndb-0", "the volume has kept its data");
+}
+
+/// The file on the database's volume, with a line for each start.
+fn starts(lab: &Lab) -> String {
+    let is_ready = || lab.kubectl("cp1", "-n store wait --for=condition=Ready pod/db-0 --timeout=5s").ok();
+    until("the database is ready", Duration::from_secs(120), is_ready);
+    lab.kubectl("cp1", "-n store exec db-0 -- cat /data/starts").success()
 }
 
 /// Puts a published manifest into the cache, as users do without internet access.
@@ -74,7 +80,7 @@ pub fn save(published: &Path) {
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn load_balancer_services_get_addresses() {
-    Outcome::of(lab_command(&["assets", "metallb"])).success();
+    build_assets(&["metallb"]);
     save(&asset("metallb", "metallb-native.yaml"));
 
     let lab = Lab::up("load-balancer", Shape::of(1, 1));

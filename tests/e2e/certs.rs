@@ -49,6 +49,13 @@ fn renewal_includes_the_witness() {
     assert_eq!(lab.etcd_members("cp1").len(), 3);
 }
 
+pub fn all_certificates_are_renewed(lab: &Lab) {
+    let before = serials(lab);
+    renew(lab);
+    assert_all_renewed(&before, &serials(lab));
+    lab.assert_plan_is_empty(&lab.inventory().display().to_string());
+}
+
 fn expire_and_renew(lab: &Lab) {
     let inventory = lab.inventory().display().to_string();
     lab.expire_certificates();

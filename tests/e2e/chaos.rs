@@ -36,7 +36,7 @@ fn chaos_with_the_service_loses_nothing() {
 
 fn chaos(etcd: &Members) {
     let random = StdRng::seed_from_u64(seed());
-    etcd.run("up --yes").success();
+    etcd.lab.kb("up --yes").success();
     let writer = Writer::start(etcd);
     let mut operator = Operator { etcd, random, off: None, is_wrong: false };
     for step in 1..=STEPS {
@@ -47,7 +47,7 @@ fn chaos(etcd: &Members) {
     }
     let census = Census::start(etcd);
     operator.tidy_up();
-    etcd.run("up --yes --wait").success();
+    etcd.lab.kb("up --yes --wait").success();
     assert!(census.stop() >= 2 && etcd.are_healthy());
     let acknowledged = writer.stop();
     let stored = etcd.kubectl("get configmaps -o name");
@@ -152,11 +152,11 @@ impl Operator<'_> {
     /// If it's killed, the same command finishes it.
     fn replace(&mut self, node: &str, kill_at: Option<usize>) -> String {
         self.tidy_up();
-        self.etcd.run("up --yes --wait").success();
+        self.etcd.lab.kb("up --yes --wait").success();
         let command = format!("node replace {node} --yes --wait --delete-local-data");
         let first = self.run(&command, kill_at);
         if !first.starts_with("status 0") {
-            self.etcd.run(&command).success();
+            self.etcd.lab.kb(&command).success();
         }
         format!("{command}: {first}")
     }

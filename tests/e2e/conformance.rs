@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::lab::{Lab, Outcome, Shape, asset, lab_command};
+use crate::lab::{Lab, Outcome, Shape, asset, build_assets};
 
 /// They cover what the settings could break: tokens of pods, requests to kubelets, and pods of all kinds of controllers. The
 /// lab has their images.
@@ -28,7 +28,7 @@ const TESTS: [&str; 16] = [
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn conformance_tests_pass_with_the_default_security_settings() {
-    Outcome::of(lab_command(&["assets", "conformance"])).success();
+    build_assets(&["conformance"]);
     let lab = Lab::up("conformance", Shape::of(1, 2));
     let inventory = lab.inventory().display().to_string();
     let text = fs::read_to_string(&inventory).expect("an inventory");

@@ -104,6 +104,16 @@ fn conversion_resumes_after_a_power_failure() {
     lab.kubectl("cp1", "get configmap before").success();
 }
 
+/// The only member keeps its ID and its data.
+pub fn single_member_is_converted(lab: &Lab) {
+    let before = members(lab);
+    lab.kubectl("cp1", "create configmap unconverted").success();
+    convert(lab).with(0);
+    assert_converted(lab, &["cp1"]);
+    assert_eq!(members(lab), before);
+    lab.kubectl("cp1", "get configmap unconverted").success();
+}
+
 fn is_takeover(event: &Value) -> bool {
     CONTROL_PLANES.iter().any(|node| is(event, "op-started", node, "convert.etcd-member"))
 }

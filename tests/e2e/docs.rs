@@ -5,8 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::blocks::blocks;
-use crate::lab::{Outcome, asset, lab_command};
-use crate::versions::NEWEST;
+use crate::lab::{Outcome, asset, build_assets};
 
 /// With `--help`, the program refuses unknown commands and options, and does nothing else.
 fn understands_its_commands(name: &str, program: &Path) {
@@ -26,13 +25,13 @@ fn understands_its_commands(name: &str, program: &Path) {
 
 #[test]
 fn kubectl_understands_its_commands() {
-    understands_its_commands("kubectl", &asset(&format!("kubernetes-{NEWEST}"), "kubectl"));
+    understands_its_commands("kubectl", &asset("kubernetes-1.30.3", "kubectl"));
 }
 
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn helm_understands_its_commands() {
-    Outcome::of(lab_command(&["assets", "helm"])).success();
+    build_assets(&["helm"]);
     understands_its_commands("helm", &asset("helm", "helm"));
 }
 

@@ -9,6 +9,12 @@ const VOLUME: &str = r#"{"apiVersion": "v1", "kind": "PersistentVolume", "metada
   "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [
     {"key": "kubernetes.io/hostname", "operator": "In", "values": ["w1"]}]}]}}}}"#;
 
+/// The folders of the kubelet and containerd are links to another disk.
+const LINKS: &str = "for name in kubelet containerd; do
+  mkdir /srv/$name; mount --bind /var/lib/$name /srv/$name; umount /var/lib/$name; mkdir /srv/$name/lost+found
+  rmdir /var/lib/$name; ln -s /srv/$name /var/lib/$name
+done";
+
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn certificates_are_renewed_and_data_is_named() {
@@ -18,6 +24,7 @@ fn certificates_are_renewed_and_data_is_named() {
     lab.edit_inventory(|text| format!("{text}\n{backup}"));
     let inventory = lab.inventory().display().to_string();
     let run = |words: &[&str]| lab.kbootstrap(&[words, &["-f", &inventory]].concat());
+    lab.root("w1", LINKS);
     run(&["up", "--yes"]).success();
 
     lab.age_certificates("cp2", 45);
@@ -30,7 +37,12 @@ fn certificates_are_renewed_and_data_is_named() {
     assert!(!run(&["status"]).success().contains("WARN"));
     lab.assert_plan_is_empty(&inventory);
 
-    let root = |text: &str| lab.ssh("cp1", &format!("sudo sh -eu -s << 'AS-ROOT'\n{text}\nAS-ROOT")).success();
+    lab.age_certificates("cp1", 200);
+    run(&["certs", "status", "--fail-under", "300d"]).failure(1);
+    run(&["upgrade", "--to", "1.31.4", "--yes"]).success();
+    run(&["certs", "status", "--fail-under", "300d"]).success();
+
+    let root = |text: &str| lab.root("cp1", text);
     let take = "systemctl restart kube-backup.service";
     let kept =
         root(&format!("{take}; cd {BACKUPS}; : > {}-20200101-000000.backup.age; {take}; ls *.age", lab.cluster()));
@@ -44,6 +56,9 @@ fn certificates_are_renewed_and_data_is_named() {
 
     run(&["reset", "--yes-delete", lab.cluster()]).success();
     root("test -s /var/lib/kbootstrap/aside/*-audit/audit.log");
+    lab.root("w1", "test -L /var/lib/kubelet -a -d /srv/kubelet/lost+found -a ! -e /srv/kubelet/pki");
     let plan = run(&["reset", "--purge", "--plan"]).success();
     assert!(plan.contains("--purge leaves the data of local"), "{plan}");
+    run(&["reset", "--purge", "--yes-delete", lab.cluster()]).success();
+    lab.root("w1", "test -d /srv/containerd/lost+found -a -d /srv/kubelet/lost+found");
 }

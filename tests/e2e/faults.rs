@@ -98,6 +98,7 @@ fn kill_at(lab: &Lab, point: &Point) -> bool {
 
 /// Kills runs between ops and at random times, from the first op to the final health check.
 #[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
 fn up_resumes_after_kills_at_any_time() {
     let mut random = StdRng::seed_from_u64(seed());
     let lab = Lab::up("faults-killed", Shape::of(3, 1));

@@ -1,31 +1,23 @@
 //! `kbootstrap up` on five bare machines: what must be true for every new cluster.
-//!
-//! Creating a cluster takes more than a minute, so one test creates it and checks everything. Each check is a function.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::lab::{self, Lab, Shape, until};
+use crate::lab::{self, Lab, until};
 
 const NODES: [&str; 5] = ["cp1", "cp2", "cp3", "w1", "w2"];
 
-#[test]
-fn up_creates_a_healthy_cluster() {
-    let lab = Lab::up("formation", Shape::default());
-    let inventory = lab.inventory().display().to_string();
-    let inventory = inventory.as_str();
-    let planned = plan_changes_nothing(&lab, inventory);
-    up_runs_the_reviewed_plan(&lab, inventory, &planned);
-    all_nodes_are_ready_and_etcd_has_three_voters(&lab);
-    kubelets_can_be_verified(&lab);
-    settings_are_hardened(&lab, inventory);
-    plan_after_up_is_empty(&lab, inventory);
-    a_second_up_changes_nothing(&lab, inventory);
-    pods_connect_and_network_policies_work(&lab);
-    no_secrets_are_left(&lab);
-    cluster_survives_the_loss_of_a_control_plane(&lab, inventory);
+pub fn up_creates_a_healthy_cluster(lab: &Lab, inventory: &str) {
+    let planned = plan_changes_nothing(lab, inventory);
+    up_runs_the_reviewed_plan(lab, inventory, &planned);
+    all_nodes_are_ready_and_etcd_has_three_voters(lab);
+    kubelets_can_be_verified(lab);
+    settings_are_hardened(lab, inventory);
+    plan_after_up_is_empty(lab, inventory);
+    a_second_up_changes_nothing(lab, inventory);
+    no_secrets_are_left(lab);
 }
 
 /// A digest of a node's disk, without files that change when it's read: logs, and the state of sudo and systemd.
@@ -162,7 +154,7 @@ fn managed_digest(lab: &Lab, node: &str) -> String {
 }
 
 /// Two pods on two nodes, a Service, DNS, and a NetworkPolicy that blocks access.
-fn pods_connect_and_network_policies_work(lab: &Lab) {
+pub fn pods_connect_and_network_policies_work(lab: &Lab) {
     let manifest = include_str!("formation/pods.yaml");
     let apply = format!(
         "sudo tee /root/pods.yaml > /dev/null <<'Y'\n{manifest}\nY\nsudo kubectl --kubeconfig \
@@ -206,7 +198,7 @@ fn kubectl_works(lab: &Lab, file: &str, control_planes: &[&str]) {
 }
 
 /// Any control plane can fail: workers use another one through their local proxy, and operators switch to another context.
-fn cluster_survives_the_loss_of_a_control_plane(lab: &Lab, inventory: &str) {
+pub fn cluster_survives_the_loss_of_a_control_plane(lab: &Lab, inventory: &str) {
     let file = lab.folder().join("admin.kubeconfig").display().to_string();
     lab.kbootstrap(&["kubeconfig", inventory, "--to", &file]).success();
     lab.kill("cp1");

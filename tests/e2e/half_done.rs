@@ -84,39 +84,38 @@ fn planned(lab: &Lab, node: &str, step: &str) -> String {
     found.map(Value::to_string).unwrap_or_default()
 }
 
-#[test]
-fn interrupted_kubeadm_and_dpkg_are_repaired() {
-    let lab = Lab::up("half-done", Shape::of(3, 1));
+/// Three control planes and one worker.
+pub fn interrupted_kubeadm_and_dpkg_are_repaired(lab: &Lab) {
     // kubeadm init before etcd runs, and dpkg during a transaction.
     let killers = vec![
-        kill_when(&lab, "cp1", &exists("/etc/kubernetes/admin.conf"), KUBEADM),
-        kill_when(&lab, "w1", "pgrep -x dpkg-deb", UNIT),
+        kill_when(lab, "cp1", &exists("/etc/kubernetes/admin.conf"), KUBEADM),
+        kill_when(lab, "w1", "pgrep -x dpkg-deb", UNIT),
     ];
-    up_fails_at(&lab, killers, &[("cp1", "kubernetes.init"), ("w1", "packages.install")]);
-    assert!(planned(&lab, "cp1", "kubernetes.init").contains("unfinished kubeadm init"));
+    up_fails_at(lab, killers, &[("cp1", "kubernetes.init"), ("w1", "packages.install")]);
+    assert!(planned(lab, "cp1", "kubernetes.init").contains("unfinished kubeadm init"));
 
     // kubeadm init after etcd has started, but before it stores its configuration in the cluster.
-    let killers = vec![kill_when(&lab, "cp1", &exists("/var/lib/etcd/member/wal/0.tmp"), KUBEADM)];
-    up_fails_at(&lab, killers, &[("cp1", "kubernetes.init")]);
+    let killers = vec![kill_when(lab, "cp1", &exists("/var/lib/etcd/member/wal/0.tmp"), KUBEADM)];
+    up_fails_at(lab, killers, &[("cp1", "kubernetes.init")]);
 
     // An etcd learner, and a worker whose kubelet has credentials but hasn't registered its node.
     let killers = vec![
-        kill_when(&lab, "cp2", &exists("/etc/kubernetes/manifests/etcd.yaml"), KUBEADM),
-        kill_when(&lab, "w1", &exists("/etc/kubernetes/bootstrap-kubelet.conf"), KUBEADM),
+        kill_when(lab, "cp2", &exists("/etc/kubernetes/manifests/etcd.yaml"), KUBEADM),
+        kill_when(lab, "w1", &exists("/etc/kubernetes/bootstrap-kubelet.conf"), KUBEADM),
     ];
-    up_fails_at(&lab, killers, &[("cp2", "kubernetes.control-plane"), ("w1", "kubernetes.join")]);
-    eprintln!("  {}", planned(&lab, "cp2", "kubernetes.join"));
+    up_fails_at(lab, killers, &[("cp2", "kubernetes.control-plane"), ("w1", "kubernetes.join")]);
+    eprintln!("  {}", planned(lab, "cp2", "kubernetes.join"));
     // On a busy machine, the only voter may miss an answer.
-    until("cp3 has only waited for its turn", RUN, || planned(&lab, "cp3", "kubernetes.join").contains("satisfied"));
+    until("cp3 has only waited for its turn", RUN, || planned(lab, "cp3", "kubernetes.join").contains("satisfied"));
 
     // The same node again, before it joins etcd. Then a node that has only certificates.
-    let killers = vec![kill_when(&lab, "cp2", &is_replaced("/var/lib/kubelet/kubeadm-flags.env"), KUBEADM)];
-    up_fails_at(&lab, killers, &[("cp2", "kubernetes.join")]);
-    let killers = vec![kill_when(&lab, "cp3", &exists("/etc/kubernetes/pki/apiserver.crt"), KUBEADM)];
-    up_fails_at(&lab, killers, &[("cp3", "kubernetes.control-plane")]);
+    let killers = vec![kill_when(lab, "cp2", &is_replaced("/var/lib/kubelet/kubeadm-flags.env"), KUBEADM)];
+    up_fails_at(lab, killers, &[("cp2", "kubernetes.join")]);
+    let killers = vec![kill_when(lab, "cp3", &exists("/etc/kubernetes/pki/apiserver.crt"), KUBEADM)];
+    up_fails_at(lab, killers, &[("cp3", "kubernetes.control-plane")]);
 
     // Everything is installed, but no pod has shown that it works.
-    let mut run = Running::up(&lab, &[]);
+    let mut run = Running::up(lab, &[]);
     assert!(
         run.until(RUN, |event| is(event, "op-started", "cluster", "cluster.health-check")),
         "{:?}",

@@ -22,7 +22,8 @@ fn leftovers(id: &str) -> Vec<String> {
     if state.exists() {
         note("folder", &state);
     }
-    for hierarchy in entries("/sys/fs/cgroup").filter(|path| path.join(&name).exists()) {
+    for hierarchy in entries("/sys/fs/cgroup").chain(["/sys/fs/cgroup".into()]).filter(|path| path.join(&name).exists())
+    {
         note("cgroup", &hierarchy.join(&name));
     }
     for netns in
@@ -62,23 +63,25 @@ fn down(id: &str) {
 }
 
 #[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
 fn down_removes_a_lab_in_any_state() {
     let lab = Lab::up("down_removes_a_lab_in_any_state", Shape::of(2, 2));
-    assert!(leftovers("e2e").len() > 10, "this test would not find anything");
+    assert!(leftovers(lab.cluster()).len() > 10, "this test would not find anything");
     lab.pause("cp1");
     lab.cut("cp2");
     lab.kill("w1");
     lab.fill("w2");
     let mut running = lab.command("sleep").arg("1000").spawn().expect("lab run starts");
     until("`lab run` is in the lab's cgroup", Duration::from_secs(5), || {
-        leftovers("e2e").iter().any(|thing| thing.contains("sleep 1000"))
+        leftovers(lab.cluster()).iter().any(|thing| thing.contains("sleep 1000"))
     });
-    down("e2e");
+    down(lab.cluster());
     assert!(!running.wait().expect("it has ended").success(), "`lab run` outlived its lab");
     // `lab down` runs again when `lab` is dropped. It must not fail if there is nothing left.
 }
 
 #[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
 fn down_removes_a_lab_after_an_interrupted_up() {
     let _turn = Turn::wait();
     let id = "e2ekilled";
@@ -116,6 +119,7 @@ fn down_removes_a_lab_after_an_interrupted_up() {
 }
 
 #[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
 fn only_labs_without_an_owner_are_orphans() {
     let lab = Lab::up("only_labs_without_an_owner_are_orphans", Shape::of(1, 0));
     let id = "e2eorphan";

@@ -21,6 +21,7 @@ fn answers(lab: &Lab, node: &str) -> bool {
 }
 
 #[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
 fn nodes_can_be_paused_disconnected_and_powered_off() {
     let lab = Lab::up("nodes_can_be_paused_disconnected_and_powered_off", Shape::of(1, 2));
 
@@ -64,6 +65,7 @@ fn nodes_can_be_paused_disconnected_and_powered_off() {
 }
 
 #[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
 fn disks_can_be_filled_wiped_saved_and_restored() {
     let lab = Lab::up("disks_can_be_filled_wiped_saved_and_restored", Shape::of(1, 1));
     let write =
@@ -105,6 +107,7 @@ fn disks_can_be_filled_wiped_saved_and_restored() {
 }
 
 #[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
 fn two_subnets_are_routed_and_unknown_sources_dropped() {
     let shape = Shape { subnets: 2, strict_sources: true, ..Shape::of(2, 0) };
     let lab = Lab::up("two_subnets_are_routed_and_unknown_sources_dropped", shape);

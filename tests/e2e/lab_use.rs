@@ -27,6 +27,7 @@ fn up_under(shell: &str) -> Outcome {
 }
 
 #[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
 fn invalid_arguments_are_reported() {
     let _turn = Turn::wait();
     refused(2, "no option `--worker`", &["up", "--worker", "1"]);
@@ -49,6 +50,7 @@ fn invalid_arguments_are_reported() {
 }
 
 #[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
 fn unsuitable_machines_are_reported() {
     let _turn = Turn::wait();
     let not_root = up_under("exec unshare --user --map-user=1000 \"$0\" \"$@\"").failure(1);
@@ -59,6 +61,12 @@ fn unsuitable_machines_are_reported() {
     let missing = up_under(missing).failure(1);
     assert!(missing.contains("missing: docker-registry"), "{missing}");
 
+    // Everything that it lacks is in one message.
+    let bare = "mount -t tmpfs tmpfs /sys/fs/cgroup; \
+                printf 'head\\n/swap\\n' > /sys/fs/cgroup/swaps; mount --bind /sys/fs/cgroup/swaps /proc/swaps; exec \"$0\" \"$@\"";
+    let bare = up_under(bare).failure(1);
+    assert!(bare.contains("the cgroup controller memory") && bare.contains("swapoff -a"), "{bare}");
+
     let full = "mount -t tmpfs -o size=100m tmpfs /mnt; KBOOTSTRAP_LAB_STATE=/mnt/labs \"$0\" \"$@\"; r=$?; find /mnt/labs -mindepth 2 >&2; exit $r";
     let full = up_under(full).failure(1);
     assert!(full.contains("too little disk space: /mnt/labs has"), "{full}");
@@ -66,13 +74,17 @@ fn unsuitable_machines_are_reported() {
 }
 
 #[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
 fn used_ids_and_unknown_nodes_are_reported() {
     let lab = Lab::up("used_ids_and_unknown_nodes_are_reported", Shape::of(1, 0));
     let used = lab.lab("up", &[]).failure(1);
-    assert!(used.contains("lab `e2e` is up already"), "{used}");
+    assert!(used.contains(&format!("lab `{}` is up already", lab.cluster())), "{used}");
     for command in ["ssh", "pause", "resume", "cut", "heal", "kill", "start", "fill", "wipe"] {
         let unknown = lab.lab(command, &["w7"]).failure(2);
-        assert!(unknown.contains("lab `e2e` has no node `w7`; it has cp1"), "{command}: {unknown}");
+        assert!(
+            unknown.contains(&format!("lab `{}` has no node `w7`; it has cp1", lab.cluster())),
+            "{command}: {unknown}"
+        );
     }
     assert!(lab.lab("cut", &["cp1", "--from", "cp1"]).failure(2).contains("cannot be cut from itself"));
     // None of this has damaged the lab.

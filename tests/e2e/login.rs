@@ -9,9 +9,9 @@ use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING as ES256, EcdsaKeyPair, KeyPair};
 use serde_json::{Value, json};
 
-use crate::lab::{Lab, Shape, asset, until};
+use crate::lab::{Lab, Shape, asset, build_assets, until};
 use crate::platform::up;
-use crate::versions::NEWEST;
+use crate::versions::{NEWEST, release};
 
 const SERVER: &str = "https://pkgs.k8s.io";
 const ANSWER: &str = "webhook/answer.json";
@@ -42,6 +42,7 @@ fn provider(lab: &Lab) -> impl Fn(&str, &str) -> String + use<> {
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn users_log_in_and_a_webhook_authorizes_them() {
+    build_assets(&[&release(NEWEST)]);
     let lab = Lab::up("login", Shape::of(1, 0));
     let token = provider(&lab);
     let ca = asset("keys", "ca.crt");

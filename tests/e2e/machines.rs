@@ -17,8 +17,9 @@ const START: Duration = Duration::from_secs(600);
 
 const BOOT_ID: &str = "cat /proc/sys/kernel/random/boot_id";
 
-/// What only a real kernel shows. It ends before the packages, because a whole `up` takes an emulated CPU too long for CI.
+/// What only a real kernel shows. It ends before the packages, which take an emulated CPU minutes.
 #[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
 fn kernel_settings_survive_a_power_failure() {
     let lab = Lab::up("machine", Shape { vms: vec!["cp1"], variants: vec![("cp1", "swap-fstab")], ..Shape::of(1, 0) });
     lab.allow_old_signatures("cp1");

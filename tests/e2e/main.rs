@@ -1,5 +1,5 @@
-//! End-to-end tests with real machines and real Kubernetes in the lab (`tests/lab`). They need root, and run one at a time
-//! because they share one lab ([`lab::Lab`]). To run one suite: `cargo test --test e2e MODULE`.
+//! End-to-end tests with real machines and real Kubernetes in the lab (`tests/lab`). They need root, and take turns
+//! ([`lab::Turn`]). [`chains`] has those that run for every change. To run one suite: `tests/run e2e MODULE --long`.
 
 #[path = "../it/blocks.rs"]
 mod blocks;
@@ -10,6 +10,7 @@ mod recording;
 mod acceptance;
 mod catalogue;
 mod certs;
+mod chains;
 mod chaos;
 mod conformance;
 mod convert;
@@ -55,5 +56,6 @@ mod witness;
 mod lab_cluster;
 mod lab_down;
 mod lab_faults;
+mod lab_host;
 mod lab_use;
 mod lab_variants;

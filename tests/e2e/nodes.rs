@@ -1,5 +1,4 @@
-//! Removes, adds and replaces nodes, and resets the whole cluster. One cluster, restored from saved disks, goes through all
-//! of it. Each function tests one behavior.
+//! Removes, adds and replaces nodes, and resets the whole cluster. Each function tests one behavior.
 
 mod reading;
 
@@ -11,31 +10,12 @@ use rand::{Rng, SeedableRng, rngs::StdRng};
 
 use crate::lab::probe::Prober;
 use crate::lab::running::{Running, is};
-use crate::lab::{CONTROL_PLANES, Lab, long, seed, until};
+use crate::lab::{CONTROL_PLANES, Lab, seed, until};
 
-#[test]
-fn nodes_are_removed_added_and_replaced() {
-    let lab = Lab::formed("nodes");
-    let inventory = lab.inventory().display().to_string();
-    let fleet = Fleet { lab: &lab, inventory };
-    fleet.invalid_arguments_are_refused();
-    fleet.certificates_are_reported();
-    fleet.backup_is_complete();
-    fleet.blocking_pdb_stops_the_drain();
-    fleet.removed_worker_keeps_files_of_others();
-    fleet.added_worker_changes_no_other_node();
-    fleet.control_plane_is_replaced_without_downtime();
-    fleet.dead_control_plane_is_replaced();
-    fleet.cluster_is_reset_and_created_again();
-}
-
-/// The same with many kills and many rounds.
+/// With many kills and many rounds.
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn node_changes_are_repeated_and_interrupted() {
-    if !long() {
-        return;
-    }
     let lab = Lab::formed("nodes-again");
     let inventory = lab.inventory().display().to_string();
     let fleet = Fleet { lab: &lab, inventory };
@@ -67,9 +47,9 @@ fn node_changes_are_repeated_and_interrupted() {
     lab.assert_converged();
 }
 
-struct Fleet<'a> {
-    lab: &'a Lab,
-    inventory: String,
+pub struct Fleet<'a> {
+    pub lab: &'a Lab,
+    pub inventory: String,
 }
 
 impl Fleet<'_> {
@@ -151,7 +131,7 @@ impl Fleet<'_> {
     }
 
     /// Wrong arguments end with status 2 and change nothing.
-    fn invalid_arguments_are_refused(&self) {
+    pub fn invalid_arguments_are_refused(&self) {
         let before = self.text();
         let inventory = self.inventory.as_str();
         for (arguments, word) in [
@@ -173,7 +153,7 @@ impl Fleet<'_> {
     }
 
     /// The error names the pod and its PodDisruptionBudget, and the node is uncordoned.
-    fn blocking_pdb_stops_the_drain(&self) {
+    pub fn blocking_pdb_stops_the_drain(&self) {
         let manifest = include_str!("nodes/budget.yaml");
         let apply = format!(
             "sudo tee /root/budget.yaml > /dev/null <<'Y'\n{manifest}\nY\nsudo kubectl --kubeconfig \
@@ -199,7 +179,7 @@ impl Fleet<'_> {
     }
 
     /// Things that don't belong to kbootstrap survive the removal of a node. `force` ignores PodDisruptionBudgets.
-    fn removed_worker_keeps_files_of_others(&self) {
+    pub fn removed_worker_keeps_files_of_others(&self) {
         let put = "sudo iptables -I INPUT -p tcp --dport 4711 -m comment --comment 'not KUBE-FORWARD' -j ACCEPT; \
                    sudo iptables -N MINE; sudo iptables -A FORWARD -j MINE; \
                    image=$(sudo ctr -n k8s.io images ls -q | grep pause: | head -n 1); \
@@ -232,10 +212,10 @@ impl Fleet<'_> {
     }
 
     /// Killed during the join and run again, the command adds the node and changes no other.
-    fn added_worker_changes_no_other_node(&self) {
+    pub fn added_worker_changes_no_other_node(&self) {
         let text = self.text();
         self.lab.edit_inventory(|text| format!("{text}\n[network]\nkube-router = \"v2.11.1-lab\"\n"));
-        let add = ["node", "add", &self.inventory, "--name", "w1", "--address", "10.77.0.21", "--yes"];
+        let add = ["node", "add", &self.inventory, "--name", "w1", "--address", "10.77.0.21", "--zone", "a", "--yes"];
         assert!(self.lab.kbootstrap(&add).failure(1).contains("the pod network has changes pending"));
         self.lab.edit_inventory(|_| text);
         let mut run = Running::start(self.lab, &add);
@@ -261,7 +241,7 @@ impl Fleet<'_> {
     }
 
     /// 3 → 2 → 3 control planes, including the etcd leader, while a worker's proxy gets ten requests per second.
-    fn control_plane_is_replaced_without_downtime(&self) {
+    pub fn control_plane_is_replaced_without_downtime(&self) {
         let prober = Prober::start(self.lab, "w1");
         let began = Instant::now();
         let removed = self.lab.kbootstrap(&["node", "remove", &self.inventory, "cp2", "--yes", "--delete-local-data"]);
@@ -283,7 +263,7 @@ impl Fleet<'_> {
     }
 
     /// The control plane with the etcd leader is off for good. A bare machine has its name and address.
-    fn dead_control_plane_is_replaced(&self) {
+    pub fn dead_control_plane_is_replaced(&self) {
         let victim = self.leader();
         let others: Vec<&str> = CONTROL_PLANES.into_iter().filter(|node| *node != victim).collect();
         let (witness, other) = (others[0], others[1]);
@@ -327,8 +307,8 @@ impl Fleet<'_> {
     }
 
     /// Killed, run again, and run a third time. Afterwards the machines are as good as new.
-    fn cluster_is_reset_and_created_again(&self) {
-        let reset = ["reset", &self.inventory, "--yes-delete", &self.name()];
+    pub fn cluster_is_reset(&self) {
+        let reset = ["reset", &self.inventory, "--yes-delete", self.lab.cluster()];
         let mut run = Running::start(self.lab, &reset);
         run.until(Duration::from_secs(60), |event| is(event, "op-started", "w1", "reset.reset"));
         run.kill();
@@ -343,14 +323,5 @@ impl Fleet<'_> {
                 self.lab.ssh(node, "ls -d /etc/kubernetes /etc/kbootstrap /var/lib/etcd/member 2> /dev/null; true");
             assert_eq!(left.success(), "", "left on {node}");
         }
-        let began = Instant::now();
-        let up = self.lab.kbootstrap(&["up", &self.inventory, "--yes"]);
-        assert!(up.ok(), "{up}");
-        println!("created again in {:.1} s", began.elapsed().as_secs_f64());
-    }
-
-    fn name(&self) -> String {
-        let text = self.text();
-        text.split("name = \"").nth(1).and_then(|rest| rest.split('"').next()).expect("a name").to_owned()
     }
 }

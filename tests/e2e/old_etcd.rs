@@ -2,12 +2,12 @@
 
 use std::{fs, os::unix::fs::symlink};
 
-use crate::lab::{Lab, Outcome, Shape, asset, lab_command, released};
+use crate::lab::{Lab, Outcome, Shape, asset, build_assets, released};
 use crate::restore::Backup;
 
 /// Boots a lab whose inventory asks for this etcd. Returns the lab, its inventory, and the lines that ask for it.
 fn pinned(version: &str, shape: Shape) -> (Lab, String, String) {
-    Outcome::of(lab_command(&["assets", "--quiet", &format!("image-etcd-{version}")])).success();
+    build_assets(&[&format!("image-etcd-{version}")]);
     let lab = Lab::up(&format!("etcd-{version}"), shape);
     let pin = format!("\n[override.cluster]\netcd.local.imageTag = \"{version}-0\"\n");
     lab.edit_inventory(|text| text.to_owned() + &pin);
@@ -15,7 +15,7 @@ fn pinned(version: &str, shape: Shape) -> (Lab, String, String) {
     (lab, inventory, pin)
 }
 
-fn restore(lab: &Lab, backup: &Backup<'_>, version: &str) {
+pub fn restore(lab: &Lab, backup: &Backup<'_>, version: &str) {
     let restored = lab.kbootstrap(&backup.arguments(&["--yes-restore", lab.cluster()]));
     assert!(restored.ok() && restored.stderr.contains("probe: "), "{restored}");
     backup.assert_restored("cp1");
@@ -27,23 +27,20 @@ fn assert_runs(lab: &Lab, version: &str) {
     assert_eq!(lab.etcd_status("cp1")["version"], version);
 }
 
-/// With the oldest containerd, too. The restored cluster gets today's etcd.
-#[test]
-fn old_member_is_backed_up_on_demand_and_on_schedule() {
-    let (lab, inventory, pin) = pinned("3.5.15", Shape::of(1, 0));
-    let (recipient, _) = lab.age_key("schedule.key");
-    let more =
-        format!("[runtime]\nversion = \"1.6.*\"\n[backup]\nrecipients = [\"{recipient}\"]\nschedule = \"yearly\"\n");
-    lab.edit_inventory(|text| text.to_owned() + &more);
-    lab.kbootstrap(&["up", &inventory, "--yes"]).success();
-    assert!(lab.ssh("cp1", "containerd --version").success().contains(" 1.6."));
+/// For a cluster whose image of etcd has no etcdutl. Takes the backup as the timer does.
+pub fn old_member_is_backed_up_on_schedule(lab: &Lab) {
     assert!(!lab.kubectl("cp1", "-n kube-system exec etcd-cp1 -- etcdutl version").ok(), "it's not as published");
+    let (recipient, identity) = lab.age_key("schedule.key");
+    lab.edit_inventory(|text| format!("{text}\n[backup]\nrecipients = [\"{recipient}\"]\n"));
+    lab.kb("backup schedule yearly --yes").success();
     lab.ssh("cp1", "sudo systemctl start kube-backup.service").success();
     let good = lab.ssh("cp1", "sudo cat /var/lib/kbootstrap/backup/scheduled/last-good").success();
     assert!(good.rsplit(' ').next().and_then(|keys| keys.parse::<u32>().ok()) > Some(100), "{good}");
-    let backup = Backup::of(&lab, inventory);
-    lab.edit_inventory(|text| text.replace(&pin, "\n"));
-    restore(&lab, &backup, "3.5.24");
+    let file = lab.folder().join("fetched.backup.age").display().to_string();
+    lab.kb(&format!("backup fetch --to {file}")).success();
+    let inventory = lab.inventory().display().to_string();
+    lab.kbootstrap(&["backup", "verify", &file, "--identity", &identity, "--ca", &inventory]).success();
+    lab.assert_plan_is_empty(&inventory);
 }
 
 #[test]
@@ -90,7 +87,7 @@ fn service_with_etcd_3_5_12_is_restored_and_upgraded() {
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn etcd_3_6_4_is_restored_and_upgraded() {
-    Outcome::of(lab_command(&["assets", "--quiet", "release-1.34.3"])).success();
+    build_assets(&["release-1.34.3"]);
     let (lab, inventory, pin) = pinned("3.6.4", Shape::of(1, 0));
     symlink(asset("release-1.34.3", "pkgs/core:"), lab.folder().join("www/core:")).expect("a link");
     lab.edit_inventory(|text| text.replace("1.30.3", "1.34.3"));

@@ -129,9 +129,6 @@ fn finish(mut run: Running) -> (Option<i32>, Vec<String>) {
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn hanging_node_does_not_stop_the_others() {
-    if !long() {
-        return;
-    }
     let lab = Lab::up("hangs", Shape::of(1, 3));
     let mut run = Running::up(&lab, &[]);
     // After preflight: a node that hangs earlier is reported before anything changes.

@@ -7,7 +7,7 @@ use base64::{Engine, prelude::BASE64_STANDARD};
 use rcgen::{CertifiedKey, generate_simple_self_signed};
 
 use crate::lab::running::{Running, is};
-use crate::lab::{Lab, Shape, until};
+use crate::lab::{Lab, until};
 
 const SET: &str = "\n[[platform.manifests]]\nname = \"shop\"\npath = \"shop\"\n";
 
@@ -55,11 +55,10 @@ fn rejected_manifest_fails_the_plan(lab: &Lab) {
     assert!(plan.stdout.contains("pod updates may not change") && plan.stderr.contains("/pods/once"), "{plan}");
     assert!(!plan.stdout.contains("hunter2") && !plan.stderr.contains("hunter2"), "{plan}");
     fs::remove_file(file).expect("removed");
+    lab.kubectl("cp1", "-n shop delete pod once --now").success();
 }
 
-#[test]
-fn a_folder_of_manifests_is_applied_repaired_and_removed() {
-    let lab = Lab::up("platform", Shape::of(1, 1));
+pub fn a_folder_of_manifests_is_applied_repaired_and_removed(lab: &Lab) {
     let folder = lab.folder().join("shop");
     fs::create_dir(&folder).expect("a folder");
     fs::write(folder.join("shop.yaml"), include_str!("platform/shop.yaml")).expect("written");
@@ -69,8 +68,8 @@ fn a_folder_of_manifests_is_applied_repaired_and_removed() {
     fs::write(lab.inventory(), inventory + SET).expect("written");
     let get = |what: &str| lab.kubectl("cp1", &format!("-n shop get {what} --ignore-not-found")).success();
 
-    up_is_interrupted(&lab);
-    up(&lab, &[]);
+    up_is_interrupted(lab);
+    up(lab, &[]);
     assert_eq!(get("deployment web -o jsonpath='{.status.availableReplicas}'"), "2");
     assert_eq!(get("menu lunch -o jsonpath='{.spec.dishes}'"), "3");
 
@@ -78,35 +77,35 @@ fn a_folder_of_manifests_is_applied_repaired_and_removed() {
     let version = || get("configmap settings -o jsonpath='{.metadata.resourceVersion}'");
     let before = version();
     lab.kubectl("cp1", "-n shop scale deployment web --replicas=1").success();
-    assert_eq!(planned(&lab), ["~ Deployment/shop/web spec.replicas: found 1, wanted 2"]);
-    up(&lab, &[]);
+    assert_eq!(planned(lab), ["~ Deployment/shop/web spec.replicas: found 1, wanted 2"]);
+    up(lab, &[]);
     assert_eq!((get("deployment web -o jsonpath='{.spec.replicas}'"), version()), ("2".to_owned(), before));
 
-    rejected_manifest_fails_the_plan(&lab);
+    rejected_manifest_fails_the_plan(lab);
 
     // A field that leaves its manifest leaves the cluster.
     let shop = include_str!("platform/shop.yaml")
         .replace("  size: \"3\"\n", "")
         .replace("            - { name: settings, mountPath: /settings/size, subPath: size }\n", "");
     fs::write(folder.join("shop.yaml"), shop).expect("written");
-    assert!(planned(&lab).contains(&"~ ConfigMap/shop/settings data.size: another value".to_owned()));
-    up(&lab, &[]);
+    assert!(planned(lab).contains(&"~ ConfigMap/shop/settings data.size: another value".to_owned()));
+    up(lab, &[]);
     assert_eq!(get("configmap settings -o jsonpath='{.data}'"), "{\"colour\":\"blue\"}");
 
     // Whatever leaves the manifests stays until it's pruned, and its data stay even then.
     fs::remove_file(folder.join("more.yaml")).expect("removed");
-    assert_eq!(planned(&lab), ["note: no longer in the manifests: ConfigMap/shop/offer"]);
-    up(&lab, &[]);
+    assert_eq!(planned(lab), ["note: no longer in the manifests: ConfigMap/shop/offer"]);
+    up(lab, &[]);
     assert!(get("configmap offer").contains("offer"));
-    up(&lab, &["--prune"]);
+    up(lab, &["--prune"]);
     assert_eq!(get("configmap offer"), "");
     assert!(get("persistentvolumeclaim data").contains("data"));
 
     let inventory = fs::read_to_string(lab.inventory()).expect("an inventory");
     fs::write(lab.inventory(), inventory.replace(SET, "")).expect("written");
-    up(&lab, &[]);
+    up(lab, &[]);
     assert_eq!(get("deployment web -o jsonpath='{.status.availableReplicas}'"), "2");
-    up(&lab, &["--prune"]);
+    up(lab, &["--prune"]);
     assert_eq!(get("deployments,services,menu -o name"), "");
     assert!(get("persistentvolumeclaim data").contains("data"));
     let records = lab.kubectl("cp1", "-n kube-system get configmap -l kbootstrap/record -o name").success();

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use crate::lab::{Lab, Outcome, Shape};
+use crate::lab::{Lab, Outcome};
 
 /// A copy of the lab's inventory with some texts replaced.
 fn changed_inventory(lab: &Lab, name: &str, replacements: &[(&str, &str)]) -> PathBuf {
@@ -39,10 +39,8 @@ fn assert_unchanged(lab: &Lab, node: &str) {
     assert_eq!(found.success(), "", "{node} was changed");
 }
 
-#[test]
-fn invalid_input_is_refused_before_any_change() {
-    let shape = Shape { variants: vec![("w2", "sudo-password")], ..Shape::of(1, 2) };
-    let lab = Lab::up("refusals", shape);
+/// One control plane and two workers. w2 has the variant `sudo-password`.
+pub fn invalid_input_is_refused_before_any_change(lab: &Lab) {
     let w2 = "\n[[node]]\nname = \"w2\"";
     let inventory = fs::read_to_string(lab.inventory()).expect("an inventory");
     // One machine's sudo asks for a password. Leave that machine out of all other cases.
@@ -51,15 +49,15 @@ fn invalid_input_is_refused_before_any_change() {
     fs::write(lab.inventory(), plain).expect("written");
     assert_refused(sudo_asks, 4, &["w2", "sudo", "password"]);
 
-    let unreachable = changed_inventory(&lab, "unreachable", &[("10.77.0.11", "10.77.0.99")]);
-    assert_refused(up(&lab, &unreachable), 1, &["cp1", "10.77.0.99"]);
+    let unreachable = changed_inventory(lab, "unreachable", &[("10.77.0.11", "10.77.0.99")]);
+    assert_refused(up(lab, &unreachable), 1, &["cp1", "10.77.0.99"]);
 
     let stranger = lab.folder().join("stranger");
     let _ = fs::remove_file(&stranger);
     let made = lab.run("ssh-keygen", &["-q", "-t", "ed25519", "-N", "", "-f", stranger.to_str().expect("plain")]);
     made.success();
-    let wrong_key = changed_inventory(&lab, "wrong-key", &[("id_ed25519", "stranger")]);
-    assert_refused(up(&lab, &wrong_key), 1, &["cp1", "stranger"]);
+    let wrong_key = changed_inventory(lab, "wrong-key", &[("id_ed25519", "stranger")]);
+    assert_refused(up(lab, &wrong_key), 1, &["cp1", "stranger"]);
 
     let hosts = fs::read_to_string(lab.folder().join("known_hosts")).expect("known hosts");
     let key = fs::read_to_string(lab.folder().join("stranger.pub")).expect("a key");
@@ -71,41 +69,41 @@ fn invalid_input_is_refused_before_any_change() {
         .chain([format!("10.77.0.11 ssh-ed25519 {key}\n")])
         .collect();
     fs::write(lab.folder().join("changed_hosts"), changed).expect("written");
-    let changed_key = changed_inventory(&lab, "changed-key", &[("known_hosts\"", "changed_hosts\"")]);
-    assert_refused(up(&lab, &changed_key), 1, &["cp1", "changed_hosts"]);
+    let changed_key = changed_inventory(lab, "changed-key", &[("known_hosts\"", "changed_hosts\"")]);
+    assert_refused(up(lab, &changed_key), 1, &["cp1", "changed_hosts"]);
     let accepting = lab.kbootstrap(&["up", "--accept-new-host-keys", changed_key.to_str().expect("plain")]);
     assert_refused(accepting, 1, &["cp1", "changed_hosts"]);
 
     let fingerprint = plain.split("key-fingerprint = \"").nth(1).and_then(|rest| rest.split('"').next()).expect("one");
-    let wrong_repository = changed_inventory(&lab, "wrong-repository-key", &[(fingerprint, &"A".repeat(40))]);
-    assert_refused(up(&lab, &wrong_repository), 1, &["packages.repository", &"A".repeat(40)]);
+    let wrong_repository = changed_inventory(lab, "wrong-repository-key", &[(fingerprint, &"A".repeat(40))]);
+    assert_refused(up(lab, &wrong_repository), 1, &["packages.repository", &"A".repeat(40)]);
 
     // The repository of the newest version is asked, too.
     lab.publish_key("v1.30", "seconds=1");
     lab.publish_key("v1.37", "seconds=1");
     std::thread::sleep(std::time::Duration::from_secs(2));
-    assert_refused(up(&lab, &lab.inventory()), 1, &["packages.repository", "expired on"]);
+    assert_refused(up(lab, &lab.inventory()), 1, &["packages.repository", "expired on"]);
     lab.unpublish_keys();
 
     lab.ssh("w1", "echo 127.0.0.1 registry.k8s.io | sudo tee -a /etc/hosts").success();
-    assert_refused(up(&lab, &lab.inventory()), 1, &["w1", "preflight.registry", "registry.k8s.io"]);
+    assert_refused(up(lab, &lab.inventory()), 1, &["w1", "preflight.registry", "registry.k8s.io"]);
     lab.ssh("w1", "sudo sed -i '/registry.k8s.io/d' /etc/hosts").success();
     // There is no terminal to confirm that these are the right machines.
     let unconfirmed = lab.kbootstrap(&["up", lab.inventory().to_str().expect("a plain path")]);
     assert_refused(unconfirmed, 2, &["--yes", "cp1 (10.77.0.11), w1 (10.77.0.21)"]);
     for node in ["cp1", "w1", "w2"] {
-        assert_unchanged(&lab, node);
+        assert_unchanged(lab, node);
     }
 
     let other = format!("id = \"{}\"\\nname = \"other\"\\nca_sha256 = \"{}\"\\n", "0".repeat(32), "0".repeat(64));
     lab.ssh("w1", &format!("sudo mkdir -p /var/lib/kbootstrap /etc/kubernetes; printf '{other}' | sudo tee /var/lib/kbootstrap/cluster.toml; sudo touch /etc/kubernetes/kubelet.conf")).success();
-    assert_refused(up(&lab, &lab.inventory()), 1, &["w1", "other"]);
+    assert_refused(up(lab, &lab.inventory()), 1, &["w1", "other"]);
     let kept = lab.ssh("w1", "sudo cat /var/lib/kbootstrap/cluster.toml").success();
     assert!(kept.contains("\"other\""), "another cluster's identity was overwritten: {kept}");
     lab.ssh("w1", "sudo rm -r /var/lib/kbootstrap /etc/kubernetes").success();
 
     // The repository doesn't have this version. This is detected in the package lists of the first machine, before kubeadm
     // runs.
-    let version = changed_inventory(&lab, "no-such-version", &[("1.30.3", "1.30.13")]);
-    assert_refused(up(&lab, &version), 1, &["packages.install", "1.30.13"]);
+    let version = changed_inventory(lab, "no-such-version", &[("1.30.3", "1.30.13")]);
+    assert_refused(up(lab, &version), 1, &["packages.install", "1.30.13"]);
 }

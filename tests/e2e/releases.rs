@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use crate::lab::{Lab, Outcome, Shape, lab_command, probe::Prober, released};
+use crate::lab::{Lab, Outcome, Shape, build_assets, probe::Prober, released};
 
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
@@ -18,10 +18,12 @@ fn cluster_of_format_2_is_taken_over() {
 
 fn taken_over(commit: &str, restore_options: &[&str]) {
     let earlier = released::program(commit);
-    Outcome::of(lab_command(&["assets", "--quiet", "image-etcd-3.5.34"])).success();
-    let lab = Lab::up(&format!("release-{commit}"), Shape::of(3, 2));
+    build_assets(&["image-etcd-3.5.34"]);
+    let lab = Lab::up(&format!("release-{commit}"), Shape::of(3, 1));
     // Earlier releases can only back up with an image that has etcdutl.
     lab.edit_inventory(|text| format!("{text}\n[override.cluster]\netcd.local.imageTag = \"3.5.34-0\"\n"));
+    // Kubernetes 1.30 drops this setting, which the first release takes for a difference.
+    lab.edit_inventory(|text| text.replace("failCgroupV1 = false\n", ""));
     let inventory = lab.inventory().display().to_string();
     // The lab has no older flannel.
     let flannel = "\n[network]\nflannel = \"v0.28.11\"\n";
@@ -37,7 +39,7 @@ fn taken_over(commit: &str, restore_options: &[&str]) {
     let old_inventory = lab.inventory().with_file_name("earlier.toml").display().to_string();
     fs::copy(&inventory, &old_inventory).expect("an inventory");
 
-    let removal = lab.kbootstrap(&["node", "remove", &inventory, "w2", "--yes"]);
+    let removal = lab.kbootstrap(&["node", "remove", &inventory, "w1", "--yes"]);
     assert!(removal.code == Some(1) && removal.stderr.contains("changes pending"), "{removal}");
     let proxy = || lab.ssh("w1", "systemctl show -p InvocationID kube-endpoint").success();
     let before = proxy();

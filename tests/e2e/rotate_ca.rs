@@ -2,7 +2,7 @@
 //! trusted.
 
 use crate::lab::{
-    CONTROL_PLANES, Lab,
+    Lab,
     kills::{self, Moment},
     probe::Prober,
     workload::SERVICE,
@@ -23,10 +23,6 @@ while [ ! -e /tmp/verify-stop ]; do
 done
 V
 systemd-run -q --collect --unit=verify sh /tmp/verify.sh"#;
-
-fn root(lab: &Lab, node: &str, text: &str) -> String {
-    lab.ssh(node, &format!("sudo sh -eu -s << 'AS-ROOT'\n{text}\nAS-ROOT")).success()
-}
 
 fn arguments<'a>(inventory: &'a str, step: &'a str, more: &[&'a str]) -> Vec<&'a str> {
     [&["certs", "rotate-ca", inventory, step, "--yes"], more].concat()
@@ -53,10 +49,8 @@ fn assert_refused(lab: &Lab, step: &str, words: &[&str]) {
 fn ca_rotation_keeps_the_cluster_available() {
     let lab = Lab::formed("rotate-ca");
     let inventory = lab.inventory().display().to_string();
-    root(&lab, "cp1", "cp /etc/kubernetes/admin.conf /root/old.conf");
+    let old = remember_old_cas(&lab);
     lab.start_workload();
-    let digests = "cd /etc/kubernetes/pki; sha256sum ca.key front-proxy-ca.key etcd/ca.key | cut -d ' ' -f 1";
-    let old: Vec<String> = root(&lab, "cp1", digests).lines().map(str::to_owned).collect();
     assert_refused(&lab, "continue", &["the rotation hasn't started"]);
     let (recipient, identity) = lab.age_key("rotate.key");
     let backup = |name: &str| {
@@ -67,7 +61,7 @@ fn ca_rotation_keeps_the_cluster_available() {
     let verify = |file: &str| lab.kbootstrap(&["backup", "verify", file, "--identity", &identity, "--ca", &inventory]);
     let before = backup("before.backup.age");
     let prober = Prober::with(&lab, "w1", &[("service", SERVICE)]);
-    root(&lab, "w1", VERIFYING);
+    lab.root("w1", VERIFYING);
 
     through_kills(
         &lab,
@@ -100,8 +94,8 @@ fn ca_rotation_keeps_the_cluster_available() {
 
     through_kills(&lab, "finish", &[], &[("op-finished", "cp1", "rotate.trust")]);
     prober.assert_available(1000);
-    let asked: u64 = root(&lab, "w1", "touch /tmp/verify-stop; sleep 1; cat /tmp/verify.asked").trim().parse().unwrap();
-    let failed = root(&lab, "w1", "cat /tmp/verify.log");
+    let asked: u64 = lab.root("w1", "touch /tmp/verify-stop; sleep 1; cat /tmp/verify.asked").trim().parse().unwrap();
+    let failed = lab.root("w1", "cat /tmp/verify.log");
     println!("  verifying: {asked} asked");
     assert!(asked > 500 && failed.is_empty(), "{asked} asked, failed:\n{failed}");
 
@@ -118,11 +112,27 @@ fn ca_rotation_keeps_the_cluster_available() {
     assert!(again.ok(), "{again}");
 }
 
+/// The three phases without interruptions.
+pub fn all_cas_are_replaced(lab: &Lab) {
+    let old = remember_old_cas(lab);
+    for phase in ["start", "continue --restart", "finish"] {
+        lab.kb(&format!("certs rotate-ca {phase} --yes")).success();
+    }
+    assert_new_cas_are_used(lab);
+    assert_old_cas_are_gone(lab, &old);
+    lab.assert_converged();
+}
+
+/// Keeps a copy of the admin's kubeconfig, and returns the digests of the CAs' keys.
+fn remember_old_cas(lab: &Lab) -> Vec<String> {
+    lab.root("cp1", "cp /etc/kubernetes/admin.conf /root/old.conf");
+    let digests = "cd /etc/kubernetes/pki; sha256sum ca.key front-proxy-ca.key etcd/ca.key | cut -d ' ' -f 1";
+    lab.root("cp1", digests).lines().map(str::to_owned).collect()
+}
+
 fn assert_new_cas_are_used(lab: &Lab) {
-    for node in CONTROL_PLANES {
-        let verified = root(
-            lab,
-            node,
+    for node in &lab.control_planes() {
+        let verified = lab.root(node,
             r#"cd /etc/kubernetes/pki
 for name in apiserver apiserver-kubelet-client; do openssl verify -CAfile ca.crt $name.crt; done
 openssl verify -CAfile front-proxy-ca.crt front-proxy-client.crt
@@ -137,26 +147,24 @@ cat ca.crt front-proxy-ca.crt etcd/ca.crt | grep -c BEGIN"#,
         assert_eq!(verified.lines().last(), Some("3"), "{node}");
     }
     for node in lab.nodes() {
-        let own = root(
-            lab,
+        let own = lab.root(
             &node,
             "cd /var/lib/kubelet/pki\n\
              openssl verify -CAfile /etc/kubernetes/pki/ca.crt kubelet-client-current.pem kubelet.crt\n\
              sha256sum /etc/kubernetes/pki/ca.crt | cut -d ' ' -f 1",
         );
-        let first = root(lab, "cp1", "sha256sum /etc/kubernetes/pki/ca.crt | cut -d ' ' -f 1");
+        let first = lab.root("cp1", "sha256sum /etc/kubernetes/pki/ca.crt | cut -d ' ' -f 1");
         assert!(own.contains(": OK") && own.ends_with(&first), "{node}: {own}");
     }
 }
 
 fn assert_old_cas_are_gone(lab: &Lab, old: &[String]) {
-    for node in CONTROL_PLANES {
-        let keys = root(lab, node, "find /etc/kubernetes /var/lib/kbootstrap -name '*.key' -exec sha256sum {} +");
+    for node in &lab.control_planes() {
+        let keys = lab.root(node, "find /etc/kubernetes /var/lib/kbootstrap -name '*.key' -exec sha256sum {} +");
         assert!(old.iter().all(|digest| !keys.contains(digest)), "{node}: {keys}");
     }
     // An old admin kubeconfig doesn't trust the API server, and isn't accepted by it.
-    let code = root(
-        lab,
+    let code = lab.root(
         "cp1",
         r#"sed -n 's/^ *client-certificate-data: //p' /root/old.conf | base64 -d > /tmp/old.crt
 sed -n 's/^ *client-key-data: //p' /root/old.conf | base64 -d > /tmp/old.key

@@ -10,7 +10,7 @@ use kbootstrap::model::s3::S3Spec;
 use kbootstrap::render::s3::{KEY_PATH, upload};
 use tempfile::TempDir;
 
-use crate::lab::{Outcome, asset, lab_command, until};
+use crate::lab::{Outcome, asset, build_assets, until};
 
 const ENDPOINT: &str = "http://127.0.0.1:8333";
 const KEY: [&str; 2] = ["KEYID", "se/cr+et-of-the-bucket"];
@@ -25,7 +25,7 @@ struct Server {
 
 impl Server {
     fn start() -> Self {
-        Outcome::of(lab_command(&["assets", "seaweedfs"])).success();
+        build_assets(&["seaweedfs"]);
         let mut command = Command::new("unshare");
         command.args(["--net", "--mount", "sh", "-ec", include_str!("s3/server.sh")]).arg(asset("seaweedfs", "weed"));
         command.env("AWS_ACCESS_KEY_ID", KEY[0]).env("AWS_SECRET_ACCESS_KEY", KEY[1]);

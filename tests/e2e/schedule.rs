@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use crate::lab::{CONTROL_PLANES, Lab, Outcome, asset, lab_command, until};
+use crate::lab::{CONTROL_PLANES, Lab, asset, build_assets, until};
 
 const FOLDER: &str = "/var/lib/kbootstrap/backup/scheduled";
 
@@ -21,7 +21,7 @@ impl S3Server {
     fn start(lab: &Lab) -> Self {
         let folder = lab.folder().join("objects");
         fs::create_dir_all(&folder).expect("made");
-        Outcome::of(lab_command(&["assets", "s3"])).success();
+        build_assets(&["s3"]);
         let mut command = lab.command(asset("s3", "s3"));
         command.arg(S3).arg(&folder).args(KEY).stdout(Stdio::null());
         Self(command.spawn().expect("it starts"))

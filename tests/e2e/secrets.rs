@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use crate::lab::{Lab, Shape, running::Running};
+use crate::lab::{Lab, running::Running};
 
 const PASSWORD: &str = "lab-password";
 
@@ -42,21 +42,18 @@ fn files_below(folder: &Path, all: &mut Vec<std::path::PathBuf>) {
     }
 }
 
-#[test]
-fn secrets_do_not_leak() {
-    let lab = Lab::up("secrets", Shape { variants: vec![("all", "sudo-password")], ..Shape::of(1, 1) });
-    let inventory = lab.folder().join("sudo-password.toml");
-    let text = std::fs::read_to_string(lab.inventory()).expect("an inventory");
-    let text = text.replace("user = \"ubuntu\"\n", "user = \"ubuntu\"\nsudo = \"password\"\n");
-    let text = format!("{text}\n[encryption]\nprovider = \"secretbox\"\n");
-    std::fs::write(&inventory, text).expect("an inventory is written");
+/// Creates the cluster on machines with the variant `sudo-password`. Afterwards, sudo needs no password.
+pub fn up_leaks_no_secrets(lab: &Lab) {
+    let inventory = lab.inventory();
+    let asks = "sudo = \"password\"\n";
+    lab.edit_inventory(|text| text.replace("[ssh]\n", &format!("[ssh]\n{asks}")));
     let inventory = inventory.display().to_string();
     let nodes = lab.nodes();
     for node in &nodes {
-        inside(&lab, node, SAMPLER);
+        inside(lab, node, SAMPLER);
     }
 
-    let mut command = Running::command(&lab, &["up", &inventory, "--yes", "-vv"]);
+    let mut command = Running::command(lab, &["up", &inventory, "--yes", "-vv"]);
     command.stdin(Stdio::piped());
     let mut child = command.spawn().expect("the program starts");
     writeln!(child.stdin.take().expect("it is piped"), "{PASSWORD}").expect("it reads");
@@ -78,9 +75,9 @@ fn secrets_do_not_leak() {
     let mut secrets = BTreeSet::from([PASSWORD.to_owned()]);
     let mut tokens = BTreeSet::new();
     for node in &nodes {
-        inside(&lab, node, "rm /run/sampler/on");
-        secrets.extend(keys(&lab, node));
-        let seen = inside(&lab, node, "cat /run/sampler/tokens");
+        inside(lab, node, "rm /run/sampler/on");
+        secrets.extend(keys(lab, node));
+        let seen = inside(lab, node, "cat /run/sampler/tokens");
         tokens.extend(seen.lines().map(str::trim).filter(|line| line.len() == 23).map(str::to_owned));
     }
     assert!(!tokens.is_empty() && secrets.len() > 10, "{} tokens, {} lines of keys", tokens.len(), secrets.len());
@@ -110,7 +107,7 @@ fn secrets_do_not_leak() {
     let list: String = secrets.iter().map(|secret| format!("{secret}\n")).collect();
     for node in &nodes {
         let found = inside(
-            &lab,
+            lab,
             node,
             &format!(
                 "umask 077; cat > /run/sampler/secrets << 'SECRETS'\n{list}SECRETS\n\
@@ -122,5 +119,7 @@ fn secrets_do_not_leak() {
             ),
         );
         assert_eq!(found, "", "secrets on {node}");
+        inside(lab, node, "echo 'ubuntu ALL=(ALL) NOPASSWD:ALL' > /etc/sudoers.d/90-ubuntu");
     }
+    lab.edit_inventory(|text| text.replace(asks, ""));
 }

@@ -14,7 +14,7 @@ use crate::lab::{CONTROL_PLANES, Lab, Shape, kills::through_most_kills, probe::P
 use writer::Writer;
 
 const FILE: &str = "/etc/kubernetes/pki/encryption/config.yaml";
-const ON: &str = "\n[encryption]\nprovider = \"secretbox\"\n";
+pub const ON: &str = "\n[encryption]\nprovider = \"secretbox\"\n";
 
 /// Which key has encrypted each Secret in etcd: `key1-3fa9c1d2`, or `plain`.
 fn keys_in_etcd(lab: &Lab) -> BTreeSet<String> {
@@ -38,6 +38,15 @@ fn key(lab: &Lab) -> String {
     let all = keys_in_etcd(lab);
     assert_eq!(all.len(), 1, "{all:?}");
     all.into_iter().next().expect("one")
+}
+
+pub fn key_is_replaced(lab: &Lab) {
+    lab.kubectl("cp1", "create secret generic first --from-literal=a=b").success();
+    let first = key(lab);
+    lab.kb("secrets rotate-key --yes").success();
+    let second = key(lab);
+    assert!(first.starts_with("key1-") && second.starts_with("key") && second != first, "{first}, {second}");
+    assert_eq!(lab.kubectl("cp1", "get secret first -o jsonpath={.data.a}").success(), BASE64_STANDARD.encode("b"));
 }
 
 fn turn_on(lab: &Lab) -> String {

@@ -5,9 +5,9 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use crate::catalogue::save;
-use crate::lab::{Lab, Outcome, Shape, asset, lab_command, until};
+use crate::lab::{Lab, Outcome, Shape, asset, build_assets, until};
 use crate::platform::up;
-use crate::versions::NEWEST;
+use crate::versions::{NEWEST, release};
 
 const PLATFORM: &str = r#"
 [platform]
@@ -26,12 +26,13 @@ const NAMESPACE: &str = "apiVersion: v1\nkind: Namespace\nmetadata: {name: shop}
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn sample_application_has_a_certificate_and_scales() {
-    Outcome::of(lab_command(&["assets", "platform", "metallb", "traefik", "cert-manager", "helm"])).success();
+    build_assets(&["image-metrics", "image-storage", "metallb", "traefik", "cert-manager", "helm"]);
     save(&asset("metallb", "metallb-native.yaml"));
     for name in ["traefik", "cert-manager"] {
         let definitions = fs::read_dir(asset(name, "crds")).expect("a folder");
         definitions.for_each(|file| save(&file.expect("a file").path()));
     }
+    build_assets(&[&release(NEWEST)]);
     let lab = Lab::up("shop", Shape::of(1, 2));
     let folder = lab.folder().join("shop");
     fs::create_dir(&folder).expect("a folder");

@@ -1,7 +1,6 @@
 //! `kbootstrap upgrade` from 1.30.3 to 1.31.4, with three control planes and two workers under load.
 //!
-//! One test upgrades one cluster and checks everything; each check is a function. First come the upgrades that must be
-//! refused. Then the upgrade is killed and resumed many times.
+//! First come the upgrades that must be refused. Then the upgrade is killed and resumed several times.
 
 pub mod run;
 
@@ -46,22 +45,20 @@ const MORE_KILLS: [(&str, &str, f64); 17] = [
 /// Some moments are missed, because work continues on the nodes after a kill.
 const LEAST_KILLS: usize = 15;
 
-#[test]
-fn upgrade_keeps_the_cluster_available() {
-    let lab = Lab::formed("upgrade");
+pub fn upgrade_keeps_the_cluster_available(lab: &Lab) {
     let path = lab.inventory();
     let inventory = fs::read_to_string(&path).expect("the lab has an inventory");
     // The same upgrade includes a newer etcd.
     let etcd = format!("{inventory}\n[override.cluster]\netcd.local.imageTag = \"{ETCD}\"\n");
     fs::write(&path, etcd).expect("an inventory is written");
     let before = fs::read_to_string(&path).expect("the lab has an inventory");
-    impossible_upgrades_are_refused(&lab);
+    impossible_upgrades_are_refused(lab);
     lab.start_workload();
-    blocking_pdb_is_reported(&lab);
+    blocking_pdb_is_reported(lab);
     assert_eq!(fs::read_to_string(&path).expect("an inventory"), before, "nothing was done, and something was written");
-    let prober = Prober::with(&lab, "w1", &[("service", SERVICE)]);
+    let prober = Prober::with(lab, "w1", &[("service", SERVICE)]);
     let began = Instant::now();
-    let runs = upgrade_with_kills(&lab);
+    let runs = upgrade_with_kills(lab);
     let wall = began.elapsed().as_secs_f64();
     let waited: f64 = runs.iter().map(Upgrade::waited).sum();
     println!(
@@ -69,7 +66,7 @@ fn upgrade_keeps_the_cluster_available() {
         runs.len() - 1
     );
     assert!(!long() || runs.len() > LEAST_KILLS, "it was killed only {} times", runs.len() - 1);
-    assert_upgraded(&lab, &before);
+    assert_upgraded(lab, &before);
     prober.assert_available(500);
 }
 
@@ -77,10 +74,6 @@ fn upgrade_keeps_the_cluster_available() {
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn upgrade_resumes_after_repair() {
-    if !long() {
-        println!("only with --long");
-        return;
-    }
     let lab = Lab::formed("upgrade-fails");
     let inventory = lab.inventory().display().to_string();
     let refused = |words: &[&str]| {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::lab::{Lab, Outcome, Shape, asset, lab_command, probe::Prober, workload::SERVICE};
+use crate::lab::{Lab, Shape, asset, build_assets, probe::Prober, workload::SERVICE};
 use crate::restore::Backup;
 use crate::upgrade::run::{Moment, Upgrade};
 
@@ -18,6 +18,7 @@ const ALL: [&str; 8] = ["1.30.3", "1.31.4", "1.32.13", "1.33.13", "1.34.13", "1.
 const LAST_PATCH: &str = "release-1.31.14";
 
 #[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
 fn up_works_with_the_newest_version() {
     up_works(NEWEST, Shape::of(1, 1));
 }
@@ -57,13 +58,18 @@ fn maintain(lab: &Lab) {
     backup.assert_restored("cp1");
 }
 
+/// The lab's asset for this version.
+pub fn release(version: &str) -> String {
+    format!("release-{}", version.rsplit_once('.').expect("a patch").0)
+}
+
 fn build_releases() {
-    let releases = ALL.map(|version| format!("release-{}", version.rsplit_once('.').expect("a patch").0));
-    let assets: Vec<&str> = ["assets", LAST_PATCH].into_iter().chain(releases.iter().map(String::as_str)).collect();
-    Outcome::of(lab_command(&assets)).success();
+    let releases = ALL.map(release);
+    build_assets(&releases.iter().map(String::as_str).chain([LAST_PATCH]).collect::<Vec<_>>());
 }
 
 fn up_works(version: &str, shape: Shape) -> Lab {
+    build_assets(&[&release(version)]);
     let lab = Lab::up(&format!("version-{version}-{}", shape.control_planes), shape);
     let text = fs::read_to_string(lab.inventory()).expect("an inventory").replace(ALL[0], version);
     fs::write(lab.inventory(), text).expect("written");

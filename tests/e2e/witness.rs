@@ -10,22 +10,25 @@ use crate::lab::{Lab, Shape, kills::through_kills, probe::Prober, until};
 /// Where a control plane has the key of etcd's CA.
 const KEY: &str = "/etc/kbootstrap/pki/etcd-ca.key";
 
-#[test]
-fn cluster_with_a_witness_survives_any_failure() {
-    let lab = Lab::up("witness", Shape::of(2, 2));
-    let fleet = Fleet::of(&lab);
+/// Two control planes and one worker.
+pub fn up_makes_a_worker_the_witness(lab: &Lab) {
+    let fleet = Fleet::of(lab);
     let plan = lab.kbootstrap(&["plan", &fleet.inventory]).success();
     assert!(plan.contains("w1: becomes etcd's witness for 2 control planes"), "where, and why: {plan}");
     // The CAs exist, but etcd has no member yet. The next run creates the cluster with these CAs.
-    through_kills(&lab, &["up", &fleet.inventory, "--yes"], &[("step-finished", "cp1", "endpoint.pki")]);
+    through_kills(lab, &["up", &fleet.inventory, "--yes"], &[("step-finished", "cp1", "endpoint.pki")]);
     fleet.assert_healthy("cp1", &["cp1", "cp2", "w1"]);
     assert_eq!(fleet.text().matches("etcd-witness = true").count(), 1, "{}", fleet.text());
     let listening = lab
         .ssh("w1", "sudo ls /etc/kubernetes/pki /etc/kbootstrap/etcd; systemctl show -p User kbootstrap-etcd")
         .success();
     assert!(!listening.contains("ca.key") && listening.contains("User=kbootstrap-etcd"), "{listening}");
-    fleet.assert_etcd_ca_key_location(&["cp1", "cp2"], &["w1", "w2"]);
+    fleet.assert_etcd_ca_key_location(&["cp1", "cp2"], &["w1"]);
     fleet.up_moves_the_etcd_ca_key();
+}
+
+pub fn cluster_survives_any_failure(lab: &Lab) {
+    let fleet = Fleet::of(lab);
     for (victim, asked) in [("cp1", "cp2"), ("cp2", "cp1"), ("w1", "cp1")] {
         fleet.cluster_works_without(victim, asked);
     }

@@ -4,6 +4,7 @@ mod acceptance;
 mod backup;
 mod blocks;
 mod check;
+mod coverage;
 mod distribution;
 mod docs;
 mod files;

@@ -2,7 +2,6 @@
 
 use std::{
     env, fs,
-    io::{ErrorKind, Write, stderr},
     os::unix::fs::symlink,
     path::{Path, PathBuf},
     process::Command,
@@ -131,15 +130,10 @@ load ARGV[0]
 
 #[test]
 fn the_vagrantfile_takes_a_box_by_name_or_url() {
-    if Command::new("ruby").arg("-v").output().is_err_and(|error| error.kind() == ErrorKind::NotFound) {
-        // Unlike `eprintln!`, this is also shown if the test passes.
-        writeln!(stderr(), "skipped vagrant/Vagrantfile: ruby isn't installed").unwrap();
-        return;
-    }
     let settings = |variables: &[(&str, &str)]| {
         let mut ruby = Command::new("ruby");
         ruby.args(["-e", PRINT_BOX]).arg(vagrant().join("Vagrantfile")).env_remove("BOX").env_remove("BOX_URL");
-        let output = ruby.envs(variables.iter().copied()).output().unwrap();
+        let output = ruby.envs(variables.iter().copied()).output().expect("ruby is installed, as by `tests/run it`");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8(output.stdout).unwrap()
     };

@@ -23,17 +23,18 @@ fn kubernetes_key_is_read() {
     }
 }
 
-/// Runs gpg with its own home folder; `None` if gpg isn't installed.
-fn gpg(home: &Path, arguments: &[&str]) -> Option<Vec<u8>> {
+/// Runs gpg with its own home folder.
+fn gpg(home: &Path, arguments: &[&str]) -> Vec<u8> {
     let command = ["--batch", "--quiet", "--passphrase", "", "--pinentry-mode", "loopback"];
-    let output = Command::new("gpg").arg("--homedir").arg(home).args(command).args(arguments).output().ok()?;
+    let output = Command::new("gpg").arg("--homedir").arg(home).args(command).args(arguments).output();
+    let output = output.expect("gpg is installed, as by `tests/run unit`");
     assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
-    Some(output.stdout)
+    output.stdout
 }
 
 /// The fingerprint and expiry date of the only key in a home folder, according to gpg.
 fn read_with_gpg(home: &Path) -> (String, Option<i64>) {
-    let listing = String::from_utf8(gpg(home, &["--with-colons", "--list-keys"]).unwrap()).unwrap();
+    let listing = String::from_utf8(gpg(home, &["--with-colons", "--list-keys"])).unwrap();
     let field = |record: &str, index: usize| {
         let line = listing.lines().find(|line| line.starts_with(record)).unwrap();
         line.split(':').nth(index).unwrap().to_owned()
@@ -47,29 +48,26 @@ fn expiry_dates_match_gpg() {
         let home = tempfile::tempdir().unwrap();
         let at =
             |time: &str, arguments: &[&str]| gpg(home.path(), &[&["--faked-system-time", time], arguments].concat());
-        // Only this test needs gpg, kbootstrap doesn't.
-        if at("20260101T000000", &["--quick-gen-key", "one@localhost", kind, "sign", "20d"]).is_none() {
-            return;
-        }
+        at("20260101T000000", &["--quick-gen-key", "one@localhost", kind, "sign", "20d"]);
         let (fingerprint, first) = read_with_gpg(home.path());
-        let exported = |arguments: &[&str]| PublicKey::parse(&gpg(home.path(), arguments).unwrap()).unwrap();
+        let exported = |arguments: &[&str]| PublicKey::parse(&gpg(home.path(), arguments)).unwrap();
         let agree = || {
             let key = exported(&["--export"]);
             assert_eq!((key.fingerprint.clone(), key.expires()), read_with_gpg(home.path()), "{kind}");
             assert_eq!(exported(&["--armor", "--export"]), key);
             // Signatures of Ed25519 can start with zeros, which gpg doesn't always remove.
             if kind == "rsa2048" {
-                assert_eq!(Some(key.packets()), gpg(home.path(), &["--export"]), "nothing is lost");
+                assert_eq!(key.packets(), gpg(home.path(), &["--export"]), "nothing is lost");
             }
             key.expires()
         };
         assert_eq!(agree(), first);
         // A subkey has its own expiry date.
-        at("20260102T000000", &["--quick-add-key", &fingerprint, kind, "sign", "5d"]).unwrap();
+        at("20260102T000000", &["--quick-add-key", &fingerprint, kind, "sign", "5d"]);
         assert_eq!(agree(), first);
-        at("20260103T000000", &["--quick-set-expire", &fingerprint, "60d"]).unwrap();
+        at("20260103T000000", &["--quick-set-expire", &fingerprint, "60d"]);
         assert!(agree() > first);
-        at("20260104T000000", &["--quick-set-expire", &fingerprint, "0"]).unwrap();
+        at("20260104T000000", &["--quick-set-expire", &fingerprint, "0"]);
         assert_eq!(agree(), None);
     }
 }

@@ -51,14 +51,11 @@ crictl ps -q | xargs -r crictl stop -t 2 > /dev/null"#;
 impl Lab {
     /// Makes the certificates of a control plane expire in this many days, except the CAs and those of its kubelet.
     pub fn age_certificates(&self, node: &str, days: u32) {
-        self.ssh(node, &format!("sudo sh -eu -s << 'AS-ROOT'\ndays={days}\n{RESIGN}{CONTROL_PLANE}\nAS-ROOT"))
-            .success();
+        self.root(node, &format!("days={days}\n{RESIGN}{CONTROL_PLANE}"));
     }
 
     /// Expires all certificates except the CAs, so that nothing in the cluster can be reached with one.
     pub fn expire_certificates(&self) {
-        let root =
-            |node: &str, text: &str| self.ssh(node, &format!("sudo sh -eu -s << 'AS-ROOT'\n{text}\nAS-ROOT")).success();
         let nodes = self.nodes();
         for node in &nodes {
             let own = match (node.starts_with("cp"), self.ssh(node, "test -e /etc/kbootstrap/etcd/member.crt").ok()) {
@@ -66,11 +63,11 @@ impl Lab {
                 (false, true) => MEMBER,
                 (false, false) => "",
             };
-            root(node, &format!("{RESIGN}{own}"));
-            root(node, KUBELET);
+            self.root(node, &format!("{RESIGN}{own}"));
+            self.root(node, KUBELET);
         }
-        for node in nodes.iter().filter(|node| node.starts_with("cp")) {
-            root(node, RESTART);
+        for node in &self.control_planes() {
+            self.root(node, RESTART);
         }
     }
 }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use sha2::{Digest, Sha256};
 
-use super::{Lab, Shape, lab_command, until};
+use super::{Lab, Shape, Turn, lab_command, until};
 
 /// Saved disks of clusters have this prefix, followed by a digest of the program that created them.
 const PREFIX: &str = "e2e-formed-";
@@ -23,14 +23,15 @@ impl Lab {
     pub fn formed(name: &str) -> Lab {
         let program = std::fs::read(env!("CARGO_BIN_EXE_kbootstrap")).expect("the program is there");
         let digest = Sha256::digest(program);
-        let id = super::id();
+        let turn = Turn::wait();
+        let id = turn.id.clone();
         // The lab's name is also the cluster's name, and its folder has the keys that the nodes know.
         let save = format!("{PREFIX}{id}-{:02x}{:02x}{:02x}{:02x}", digest[0], digest[1], digest[2], digest[3]);
         let kept = kept();
         let any = std::env::var_os("KBOOTSTRAP_TEST_KEPT").is_some_and(|value| value == "1");
         let fits = |old: &&String| **old == save || any && old.starts_with(&format!("{PREFIX}{id}-"));
         if let Some(found) = kept.iter().find(fits) {
-            let lab = Lab::up(name, Shape { restore: Some(found.clone()), ..Shape::of(3, 2) });
+            let lab = Lab::in_turn(name, Shape { restore: Some(found.clone()), ..Shape::of(3, 2) }, turn);
             lab.wait_for_empty_plan();
             // The lab's inventory is new, so `up` must write the cluster's CA into it again.
             lab.kbootstrap(&["up", &lab.inventory().display().to_string()]).success();
@@ -39,7 +40,7 @@ impl Lab {
         for old in kept.iter().filter(|old| old.starts_with(&format!("{PREFIX}{id}-"))) {
             let _ = lab_command(&["save", "--delete", old]).output();
         }
-        let lab = Lab::up(name, Shape::of(3, 2));
+        let lab = Lab::in_turn(name, Shape::of(3, 2), turn);
         let inventory = lab.inventory().display().to_string();
         let up = lab.kbootstrap(&["up", &inventory, "--yes"]);
         assert!(up.ok(), "{up}");

@@ -12,6 +12,10 @@ impl Lab {
         text.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_owned).collect()
     }
 
+    pub fn control_planes(&self) -> Vec<String> {
+        self.nodes().into_iter().filter(|node| node.starts_with("cp")).collect()
+    }
+
     /// The etcd members, as reported by this node's member.
     pub fn etcd_members(&self, node: &str) -> Vec<Value> {
         self.ask_etcd(node, "cluster/member/list")["members"].as_array().expect("members").clone()
@@ -39,7 +43,7 @@ impl Lab {
     #[track_caller]
     pub fn assert_converged(&self) {
         let nodes = self.nodes();
-        let control_planes = nodes.iter().filter(|node| node.starts_with("cp")).count();
+        let control_planes = self.control_planes().len();
         let inventory = self.inventory().display().to_string();
         let plan = self.kbootstrap(&["plan", &inventory, "--exit-code"]);
         assert_eq!(plan.code, Some(0), "the plan is not empty: {plan}");

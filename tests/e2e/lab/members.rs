@@ -16,14 +16,18 @@ pub struct Members {
 
 impl Members {
     pub fn stacked(test: &str) -> Self {
-        Self::new(Lab::up(test, Shape::of(3, 0)), "cp3", "/var/lib/etcd")
+        Self::of(Lab::up(test, Shape::of(3, 0)))
     }
 
     pub fn service(test: &str) -> Self {
-        Self::new(Lab::up(test, Shape::of(2, 1)), "w1", "/var/lib/kbootstrap/etcd")
+        Self::of(Lab::up(test, Shape::of(2, 1)))
     }
 
-    fn new(lab: Lab, third: &'static str, data: &'static str) -> Self {
+    pub fn of(lab: Lab) -> Self {
+        let (third, data) = match lab.nodes().iter().any(|node| node == "cp3") {
+            true => ("cp3", "/var/lib/etcd"),
+            false => ("w1", "/var/lib/kbootstrap/etcd"),
+        };
         let flag = "# no flags for etcd".to_owned();
         lab.edit_inventory(|text| text.replacen("[[node]]", &format!("[override.cluster]\n{flag}\n\n[[node]]"), 1));
         Self { lab, names: ["cp1", "cp2", third], data, flag: RefCell::new(flag) }
@@ -31,12 +35,6 @@ impl Members {
 
     pub fn is_stacked(&self) -> bool {
         self.names[2] == "cp3"
-    }
-
-    /// Runs a command of the program with the lab's inventory. Its words are separated by spaces.
-    pub fn run(&self, command: &str) -> Outcome {
-        let inventory = self.lab.inventory().display().to_string();
-        self.lab.kbootstrap(&command.split(' ').chain(["-f", &inventory]).collect::<Vec<_>>())
     }
 
     /// Makes this the only flag for etcd in the inventory.
@@ -64,7 +62,7 @@ impl Members {
 
     /// Whether all three members vote and have a leader.
     pub fn are_healthy(&self) -> bool {
-        let members = self.run("etcd members");
+        let members = self.lab.kb("etcd members");
         members.ok() && self.names.iter().all(|name| members.stdout.contains(name))
     }
 

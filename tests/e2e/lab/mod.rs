@@ -6,7 +6,7 @@
 //! lab.pause("w1");
 //! ```
 //!
-//! There is one lab at a time. The value holds a machine-wide lock, so tests of one binary or of two checkouts take turns.
+//! The value holds a machine-wide lock ([`Turn`]), so tests of one binary or of two checkouts take turns.
 //! If a test panics, the lab's logs are in `target/e2e-logs/NAME`. If the test process is killed, the next test (or
 //! `lab down --orphans`) removes its lab.
 
@@ -23,22 +23,17 @@ mod record;
 pub mod released;
 pub mod running;
 mod signing_key;
+mod stages;
+mod turn;
 pub mod workload;
 
-use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 pub use outcome::Outcome;
-
-/// The only lab of the tests, protected by [`Turn`]. To run the tests of two checkouts at once on a large machine, give one
-/// of them another lab with `KBOOTSTRAP_TEST_LAB`.
-fn id() -> &'static str {
-    static ID: OnceLock<String> = OnceLock::new();
-    ID.get_or_init(|| std::env::var("KBOOTSTRAP_TEST_LAB").unwrap_or_else(|_| "e2e".into()))
-}
+pub use stages::Stages;
+pub use turn::Turn;
 
 /// The control planes of a lab with three of them.
 pub const CONTROL_PLANES: [&str; 3] = ["cp1", "cp2", "cp3"];
@@ -106,16 +101,24 @@ pub struct Lab {
     name: String,
     started: Instant,
     // Must be the last field, so that the lab is down before the next test starts.
-    _turn: Turn,
+    turn: Turn,
 }
 
 impl Lab {
     /// Boots the nodes and waits for SSH. `name` is the test's name, for its logs.
     pub fn up(name: &str, shape: Shape) -> Lab {
-        let turn = Turn::wait();
+        Self::in_turn(name, shape, Turn::wait())
+    }
+
+    /// Like [`Lab::up`], for a small lab that another one may run beside. Its test must not count failed requests.
+    pub fn beside_another(name: &str, shape: Shape) -> Lab {
+        Self::in_turn(name, shape, Turn::shared())
+    }
+
+    fn in_turn(name: &str, shape: Shape, turn: Turn) -> Lab {
         let started = Instant::now();
         let mut arguments =
-            vec!["up".to_string(), "--id".into(), id().into(), format!("--owner={}", std::process::id())];
+            vec!["up".to_string(), "--id".into(), turn.id.clone(), format!("--owner={}", std::process::id())];
         arguments.extend(shape.arguments());
         lab_command(&["down", "--orphans"]).output().expect("tests/lab/lab cannot be started");
         Outcome::of(lab_command(&arguments)).success();
@@ -124,12 +127,12 @@ impl Lab {
             shape.control_planes + shape.workers,
             started.elapsed().as_secs_f32()
         );
-        Lab { name: name.to_string(), started, _turn: turn }
+        Lab { name: name.to_string(), started, turn }
     }
 
     /// The lab's folder, with `inventory.toml`, `id_ed25519`, `known_hosts` and `ssh_config`.
     pub fn folder(&self) -> PathBuf {
-        state_root().join(id())
+        state_root().join(self.cluster())
     }
 
     /// Where the program under test stores its journals.
@@ -138,8 +141,8 @@ impl Lab {
     }
 
     /// The name of the cluster in the lab's inventory.
-    pub fn cluster(&self) -> &'static str {
-        id()
+    pub fn cluster(&self) -> &str {
+        &self.turn.id
     }
 
     pub fn inventory(&self) -> PathBuf {
@@ -153,7 +156,7 @@ impl Lab {
 
     /// Runs a subcommand of `tests/lab/lab` in this lab.
     pub fn lab(&self, subcommand: &str, arguments: &[&str]) -> Outcome {
-        let mut command = lab_command(&[subcommand, "--id", id()]);
+        let mut command = lab_command(&[subcommand, "--id", self.cluster()]);
         command.args(arguments);
         Outcome::of(command)
     }
@@ -161,7 +164,7 @@ impl Lab {
     /// A program on the lab's network. The caller adds arguments and starts it. Killing the child process kills the
     /// program.
     pub fn command(&self, program: impl AsRef<Path>) -> Command {
-        let mut command = lab_command(&["run", "--id", id(), "--"]);
+        let mut command = lab_command(&["run", "--id", self.cluster(), "--"]);
         command.arg(program.as_ref());
         command
     }
@@ -178,6 +181,12 @@ impl Lab {
         let mut command = self.command(env!("CARGO_BIN_EXE_kbootstrap"));
         command.args(arguments).env("XDG_STATE_HOME", self.state_home());
         Outcome::of(command)
+    }
+
+    /// Runs a command of the program with the lab's inventory. Its words are separated by spaces.
+    pub fn kb(&self, command: &str) -> Outcome {
+        let inventory = self.inventory().display().to_string();
+        self.kbootstrap(&command.split(' ').chain(["-f", &inventory]).collect::<Vec<_>>())
     }
 
     /// Controllers and pods may need a while after a change, above all on a busy machine.
@@ -197,6 +206,12 @@ impl Lab {
     /// Runs a shell command on a node as its login user, with empty standard input.
     pub fn ssh(&self, node: &str, command: &str) -> Outcome {
         self.lab("ssh", &[node, command])
+    }
+
+    /// Runs shell code on a node as root. Returns its output.
+    #[track_caller]
+    pub fn root(&self, node: &str, script: &str) -> String {
+        self.ssh(node, &format!("sudo sh -eu -s << 'AS-ROOT'\n{script}\nAS-ROOT")).success()
     }
 
     /// The files that a node has written to its disk, one per line. If two lists are equal, nothing was written in between.
@@ -222,32 +237,19 @@ impl Drop for Lab {
         if std::thread::panicking() {
             let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("target/e2e-logs").join(&self.name);
             let _ = std::fs::remove_dir_all(&folder);
-            let _ = lab_command(&["logs", "--id", id()]).arg(&folder).output();
+            let _ = lab_command(&["logs", "--id", self.cluster()]).arg(&folder).output();
             eprintln!("{}: logs of the lab are in {}", self.name, folder.display());
             if std::env::var_os("KBOOTSTRAP_TEST_KEEP").is_some() {
-                eprintln!("{}: lab `{}` stays up, because KBOOTSTRAP_TEST_KEEP is set", self.name, id());
+                eprintln!("{}: lab `{}` stays up, because KBOOTSTRAP_TEST_KEEP is set", self.name, self.cluster());
                 return;
             }
         }
-        let down = Outcome::of(lab_command(&["down", "--id", id()]));
+        let down = Outcome::of(lab_command(&["down", "--id", self.cluster()]));
         eprintln!("{}: {:.0} s in all", self.name, self.started.elapsed().as_secs_f32());
         // A second panic would abort the process and hide the first.
         if !std::thread::panicking() {
             down.success();
         }
-    }
-}
-
-/// The right to use labs. Tests that run `tests/lab/lab` without a [`Lab`] also need it.
-pub struct Turn(#[expect(dead_code, reason = "held, not read")] File);
-
-impl Turn {
-    /// Waits until no other test holds it. It's released when the process ends.
-    pub fn wait() -> Turn {
-        let path = format!("/run/lock/kbootstrap-{}", id());
-        let file = File::create(&path).unwrap_or_else(|error| panic!("{path}: {error} (end-to-end tests need root)"));
-        file.lock().unwrap_or_else(|error| panic!("cannot lock {path}: {error}"));
-        Turn(file)
     }
 }
 
@@ -266,6 +268,11 @@ pub fn state_root() -> PathBuf {
 pub fn cache() -> PathBuf {
     let given = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
     given.or_else(|| Some(std::env::home_dir()?.join(".cache"))).expect("a home")
+}
+
+/// Builds these assets, unless they exist. `tests/run` builds only those that its tests need without `--long`.
+pub fn build_assets(names: &[&str]) {
+    Outcome::of(lab_command(&[&["assets", "--quiet"], names].concat())).success();
 }
 
 /// A file of an asset, such as `("kubernetes-1.30.3", "kubectl")`. If there are several builds, the newest one.

@@ -23,12 +23,10 @@ struct Lab {
 }
 
 impl Lab {
-    /// A repository that was signed 80 days ago, with a key that expired 40 days ago. `None` without apt.
-    fn new() -> Option<Self> {
+    /// A repository that was signed 80 days ago, with a key that expired 40 days ago.
+    fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
-        if !Path::new("/usr/lib/apt/apt-helper").exists() {
-            return None;
-        }
+        assert!(Path::new("/usr/lib/apt/apt-helper").exists(), "this test needs apt: run it on Debian or Ubuntu");
         let at = |name: &str| folder.path().join(name);
         for name in ["gnupg", "newest", "wanted", "next", "other", "parts", "lists/partial", "cache/archives/partial"] {
             fs::create_dir_all(at(name)).unwrap();
@@ -53,7 +51,7 @@ impl Lab {
         lab.repository.fingerprint = PublicKey::parse(&lab.gpg(0, &["--export"])).unwrap().fingerprint;
         lab.sign("wanted", -80);
         lab.publish("wanted");
-        Some(lab)
+        lab
     }
 
     /// Makes an empty repository that was signed this many days from now.
@@ -187,7 +185,7 @@ impl Drop for Lab {
 
 #[test]
 fn frozen_repository_is_verified_with_a_key_that_the_search_found() {
-    let Some(lab) = Lab::new() else { return };
+    let lab = Lab::new();
     lab.publish("newest");
     assert!(reason(lab.verdict()).contains("the repository has no renewed copy"));
 
@@ -205,7 +203,7 @@ fn frozen_repository_is_verified_with_a_key_that_the_search_found() {
 
 #[test]
 fn search_runs_only_while_the_key_expires_soon() {
-    let Some(mut lab) = Lab::new() else { return };
+    let mut lab = Lab::new();
     // The newest repository is missing, as in a small mirror, and the key expires in ten days.
     lab.renew(-45, "55d");
     lab.publish("next");
@@ -228,7 +226,7 @@ fn search_runs_only_while_the_key_expires_soon() {
 /// The node's key is valid for long, but the next repository was signed before its self-signature was made.
 #[test]
 fn another_repository_adds_its_self_signature() {
-    let Some(mut lab) = Lab::new() else { return };
+    let mut lab = Lab::new();
     lab.renew(-45, "300d");
     lab.sign("other", -10);
     lab.publish("other");
@@ -242,7 +240,7 @@ fn another_repository_adds_its_self_signature() {
 
 #[test]
 fn signature_of_a_subkey_is_verified() {
-    let Some(mut lab) = Lab::new() else { return };
+    let mut lab = Lab::new();
     lab.renew(-45, "300d");
     lab.gpg(-20, &["--quick-add-key", &lab.repository.fingerprint, "ed25519", "sign", "300d"]);
     lab.sign("other", -10);
@@ -254,7 +252,7 @@ fn signature_of_a_subkey_is_verified() {
 
 #[test]
 fn failed_update_puts_everything_back() {
-    let Some(mut lab) = Lab::new() else { return };
+    let mut lab = Lab::new();
     lab.renew(-45, "300d");
     lab.publish("newest");
     let signed = lab.at("wanted/InRelease");
@@ -278,7 +276,7 @@ fn failed_update_puts_everything_back() {
 /// The words are those of apt 3.0.4 with sqv 1.3.0. `tests/e2e/signing_key.rs` runs them.
 #[test]
 fn old_signature_format_is_explained_and_does_not_block_a_renewal() {
-    let Some(mut lab) = Lab::new() else { return };
+    let mut lab = Lab::new();
     lab.renew(-45, "55d");
     lab.publish("newest");
     lab.up().unwrap();

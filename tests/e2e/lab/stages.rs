@@ -1,0 +1,41 @@
+//! Many checks on one cluster, each with a result of its own.
+
+use std::any::Any;
+use std::io::{Write, stderr};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::time::Instant;
+
+/// Each stage begins with the cluster that the one before has left. So after a failure, the others are only listed.
+#[must_use = "`end` fails the test"]
+pub struct Stages {
+    cluster: &'static str,
+    failure: Option<Box<dyn Any + Send>>,
+}
+
+impl Stages {
+    pub fn on(cluster: &'static str) -> Self {
+        Self { cluster, failure: None }
+    }
+
+    pub fn stage(mut self, name: &str, work: impl FnOnce()) -> Self {
+        let result = if self.failure.is_some() {
+            "not run".to_owned()
+        } else {
+            let began = Instant::now();
+            self.failure = catch_unwind(AssertUnwindSafe(work)).err();
+            format!("{} {:4} s", if self.failure.is_some() { "FAILED" } else { "ok    " }, began.elapsed().as_secs())
+        };
+        // Unlike `eprintln!`, this is also shown if the test passes. `tests/run` repeats these lines.
+        let line = format!("\nstage {:<58} {result}\n", format!("{}: {name}", self.cluster));
+        stderr().write_all(line.as_bytes()).expect("standard error is open");
+        self
+    }
+
+    /// # Panics
+    /// If a stage has failed.
+    pub fn end(self) {
+        if let Some(failure) = self.failure {
+            resume_unwind(failure);
+        }
+    }
+}

@@ -124,10 +124,8 @@ mod tests {
         let policy = DrainPolicy { on_blocked: OnBlocked::Abort, delete_local_data: false, timeout_s: 300 };
         let drain = ClusterOp::Drain { node: node.clone(), returns: true, policy };
         let items = vec![
-            item("divert", vec![ClusterOp::Divert { server: node.clone(), nodes: vec![] }]),
             item("drain", vec![ClusterOp::Cordon { node: node.clone() }, drain]),
             item("kubelet", vec![]),
-            item("return", vec![ClusterOp::Return { nodes: vec![] }]),
             item("uncordon", vec![ClusterOp::Uncordon { node: node.clone() }]),
             item("after", vec![]),
         ];
@@ -145,7 +143,6 @@ mod tests {
                 ChainReport { owner: owner.clone(), outcome: Outcome::Failed, changed: 0, seconds: 0.0, failure };
             left_behind(&plan, &Report::new(vec![chain], 0.0)).join("; ")
         };
-        assert_eq!(left("divert"), "");
         // A failed drain uncordons the node itself.
         assert_eq!(left("drain"), "");
         assert!(["kubelet", "uncordon"].iter().all(|step| left(step).starts_with("cp1 is still cordoned")));

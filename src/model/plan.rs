@@ -264,6 +264,16 @@ impl Item {
     pub fn has(&self, impact: Impact) -> bool {
         self.verdict.ops().iter().any(|op| op.impact == impact)
     }
+
+    /// Whether it changes something that is in use.
+    pub fn disrupts(&self) -> bool {
+        matches!(&self.verdict, Verdict::Change(change) if change.disrupts.is_some())
+    }
+
+    /// Whether it restarts an etcd member. One that joins disrupts nothing.
+    pub fn restarts_member(&self) -> bool {
+        self.has(Impact::StopsMember) && self.disrupts()
+    }
 }
 
 impl Verdict {

@@ -91,11 +91,12 @@ fn of_service(context: &Context<'_>, trouble: &Trouble) -> Option<Change> {
 
 /// Waits until a control plane's API server uses its etcd member again.
 pub fn wake_api_server() -> Op {
+    wake_api_server_after(5)
+}
+
+/// The same, with this many seconds before it's restarted.
+pub fn wake_api_server_after(seconds: u32) -> Op {
+    let wake = shell::file(include_str!("etcd_repair/wake.sh"), &[("kb_patience", &seconds)]);
     let healthy = shell::function("kb_server_healthy", &static_pods::well(Component::ApiServer));
-    op::node(
-        "api-server.wake",
-        "wait until the API server is ready",
-        healthy + include_str!("etcd_repair/wake.sh"),
-        START_S,
-    )
+    op::node("api-server.wake", "wait until the API server is ready", healthy + &wake, START_S)
 }

@@ -131,12 +131,6 @@ fn replace(component: Component, text: &str) -> Op {
         .stops_member_if(component == Component::Etcd)
 }
 
-/// Gives the API server time to find its etcd member again. One that was broken before doesn't stop the run.
-pub fn wait_for_api_server() -> Op {
-    let wait = shell::function("kb_ready", &well(Component::ApiServer)) + "kb_until 90 1 kb_ready || :";
-    op::node("api-server.wait", "wait until the API server is ready", wait, 120)
-}
-
 /// Shell condition that is true if a component of this control plane reports itself healthy.
 pub fn well(component: Component) -> String {
     match component {

@@ -9,12 +9,12 @@ use crate::{
         name::NodeName,
         node::NodeSpec,
         observe,
-        op::{ClusterOp, Impact, Op},
+        op::{ClusterOp, Op},
         plan::{Item, Owner, Plan, Verdict},
         rolling::{HealthSource, Settle},
         version::KubeVersion,
     },
-    node::static_pods,
+    node::etcd_repair,
     step::op,
 };
 
@@ -93,21 +93,21 @@ pub fn around_restarts(input: &Input, mut plan: Plan) -> Plan {
         return plan;
     }
     let answers = |name: &NodeName| observe::facts(input.observations).any(|(seen, _)| seen == name);
-    let restarts = |item: &Item| {
-        let disrupts = matches!(&item.verdict, Verdict::Change(change) if change.disrupts.is_some());
-        disrupts && item.turn.is_some() && item.has(Impact::StopsMember)
-    };
+    let ready = observe::facts(input.observations).filter(|(_, facts)| facts.kubernetes.serves());
+    let is_control_plane = |name: &NodeName| input.spec.node(name).is_some_and(NodeSpec::is_control_plane);
+    let ready: Vec<&NodeName> = ready.map(|(name, _)| name).filter(|name| is_control_plane(name)).collect();
+    let restarts = |item: &Item| item.turn.is_some() && item.restarts_member();
     for chain in &mut plan.chains {
         let Owner::Node(name) = &chain.owner else { continue };
-        let is_running = input.cluster.live().is_some_and(|live| live.nodes.contains_key(name));
-        let node = input.spec.node(name).filter(|_| is_running);
+        // The only API server that works stays in use.
+        let node = input.spec.node(name).filter(|_| ready.len() > 1 && ready.contains(&name));
         let (Some(node), Some(at)) = (node, chain.items.iter().position(restarts)) else { continue };
         let away = Away { spec: input.spec, node, prefix: "kubernetes." };
         let nodes: Vec<NodeName> = away.proxies().into_iter().filter(answers).collect();
         let Some(mut before) = away.divert(nodes.clone()) else { continue };
         let (restart, mut after) = (&mut chain.items[at], away.back_on(nodes));
         if let Verdict::Change(change) = &mut restart.verdict {
-            change.ops.push(static_pods::wait_for_api_server());
+            change.ops.push(etcd_repair::wake_api_server_after(60));
         }
         (before.waits, before.turn) = (std::mem::take(&mut restart.waits), restart.turn.clone());
         (after.opens, after.turn) = (std::mem::take(&mut restart.opens), restart.turn.clone());
@@ -162,8 +162,8 @@ mod tests {
         step::testing::World,
     };
 
-    #[test]
-    fn proxies_skip_an_api_server_while_up_restarts_its_etcd() {
+    /// All control planes restart etcd, and these have a ready API server.
+    fn plan(ready: &[&str]) -> Plan {
         let world = World::live("cp1");
         let mut turns = Turns::default();
         let chains = world.spec.control_planes().map(|node| {
@@ -174,15 +174,28 @@ mod tests {
             Chain { owner: Owner::Node(node.name.clone()), items }
         });
         let plan = Plan { chains: chains.collect(), ..Plan::default() };
-        let seen = |node: &NodeSpec| (node.name.clone(), Observation::Seen(Box::new(world.seen.clone())));
+        let seen = |node: &NodeSpec| {
+            let mut seen = world.seen.clone();
+            seen.facts.kubernetes.readyz = ready.contains(&node.name.as_str()).then_some(200);
+            (node.name.clone(), Observation::Seen(Box::new(seen)))
+        };
         let observations = &world.spec.control_planes().map(seen).collect();
         let (spec, cluster) = (&world.spec, &world.cluster);
         let input = Input { spec, steps: &BTreeMap::new(), cluster_steps: &[], observations, cluster };
+        passed(around_restarts(&input, plan))
+    }
 
-        let plan = passed(around_restarts(&input, plan));
+    #[test]
+    fn only_ready_api_server_is_not_diverted() {
+        assert!(plan(&["cp1"]).chains.iter().all(|chain| chain.items.len() == 1));
+    }
+
+    #[test]
+    fn proxies_skip_an_api_server_while_up_restarts_its_etcd() {
+        let plan = plan(&["cp1", "cp2", "cp3"]);
         let items = &plan.chains[1].items;
         let kinds: Vec<&str> = items.iter().flat_map(|item| item.verdict.ops()).map(|op| op.kind).collect();
-        assert_eq!(kinds, ["proxy.divert", "static-pod.write", "api-server.wait", "proxy.return"]);
+        assert_eq!(kinds, ["proxy.divert", "static-pod.write", "api-server.wake", "proxy.return"]);
         assert_eq!(items[0].waits, [Gate::Turn("cp1".parse().unwrap())]);
         assert_eq!(items[2].opens.gates(), [Gate::Turn("cp2".parse().unwrap())]);
         assert!(!format!("{:?}", items[0]).contains("w1"), "it didn't answer");

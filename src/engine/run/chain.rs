@@ -19,6 +19,7 @@ use crate::{
     exec::Link,
     model::{
         event::{Event, Failure, Outcome},
+        name::NodeName,
         op::{ClusterOp, Op, Work},
         plan::{Chain, Gate, Item, Owner, Verdict},
     },
@@ -30,6 +31,9 @@ enum End {
     Blocked(Blocker),
     Stopped,
 }
+
+/// The time limit for putting an API server back into the proxies.
+const RETURN: std::time::Duration = std::time::Duration::from_secs(120);
 
 /// Runs a chain to its end, and sends events on the way.
 pub(super) async fn run(run: &Run, chain: &Chain, gates: &Gates, forecast: &Forecast) -> ChainReport {
@@ -44,11 +48,12 @@ pub(super) async fn run(run: &Run, chain: &Chain, gates: &Gates, forecast: &Fore
         changed: 0,
         preflight_told: false,
         skipped: None,
+        diverted: None,
         opened: AtomicUsize::new(0),
     };
     let end = walk.items().await;
-    if let Err(End::Failed(failure)) = &end {
-        walk.return_traffic(failure).await;
+    if end.is_err() {
+        walk.return_traffic().await;
     }
     let (outcome, forgiven) = walk.conclude(&end);
     let is_node = chain.owner != Owner::Cluster;
@@ -83,6 +88,8 @@ struct Walk<'a> {
     preflight_told: bool,
     /// The failed node because of which steps of the cluster were skipped.
     skipped: Option<Blocker>,
+    /// The item that has taken this node's API server out of the proxies of these nodes.
+    diverted: Option<(&'a Item, &'a [NodeName])>,
     /// How many gates the chain has opened. It opens them in the order of its items.
     opened: AtomicUsize,
 }
@@ -161,26 +168,26 @@ impl<'a> Walk<'a> {
         let began = Instant::now();
         for op in &change.ops {
             let Work::Cluster(call) = &op.work else { unreachable!("all ops of an item are of one kind") };
+            if let ClusterOp::Divert { nodes, .. } = call {
+                self.diverted = Some((item, nodes));
+            }
             self.cluster_op(item, op, call).await?;
+            if let ClusterOp::Return { .. } = call {
+                self.diverted = None;
+            }
         }
         self.changed += 1;
         self.finished(item, Outcome::Changed, began.elapsed().as_secs_f64());
         Ok(())
     }
 
-    /// After a failure, the proxies' own health checks decide again whether this node's API server gets requests.
-    async fn return_traffic(&self, failure: &Failure) {
-        let is_earlier = |item: &&Item| item.step != failure.step;
-        let later = self.chain.items.iter().skip_while(is_earlier).skip(1);
-        let mut calls = later.flat_map(|item| item.verdict.ops().iter().map(move |op| (item, op)));
-        let next = calls.find_map(|(item, op)| match &op.work {
-            Work::Cluster(call @ (ClusterOp::Divert { .. } | ClusterOp::Return { .. })) => Some((item, op, call)),
-            _ => None,
-        });
-        if let Some((item, op, call @ ClusterOp::Return { .. })) = next
-            && self.cluster_op(item, op, call).await.is_err()
-        {
-            self.remark(item, "the local proxies skip this API server for up to 20 more minutes".to_owned());
+    /// If the chain ends early, the proxies' own health checks decide again whether its API server gets requests.
+    async fn return_traffic(&self) {
+        let Some((item, nodes)) = self.diverted else { return };
+        let (call, tell) = (ClusterOp::Return { nodes: nodes.to_vec() }, |text| self.remark(item, text));
+        match self.run.actions.cluster(&call, RETURN, &tell).await {
+            Ok(remarks) => remarks.into_iter().for_each(tell),
+            Err(error) => tell(format!("the local proxies skip this API server for up to 20 more minutes: {error}")),
         }
     }
 

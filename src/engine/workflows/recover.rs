@@ -29,7 +29,7 @@ pub async fn run(session: &Session<'_>, desired: &Desired, terms: Terms) -> Resu
         session.say("etcd has a quorum and all of its members, so there is nothing to recover.");
         return Ok(recovered);
     }
-    session.say("etcd has a quorum, and the cluster accepts writes again.");
+    session.say("etcd has a quorum, and the API answers.");
     let ended = match recover.lacking == recover.gone.len() {
         true => ExitStatus::Partial,
         false => up::run(session, desired).await?.0,

@@ -10,7 +10,7 @@ use crate::{
         name::NodeName,
         node::NodeSpec,
         observe::{self, Observation},
-        op::{Impact, Keys, Late},
+        op::{Keys, Late},
         plan::{Chain, Gate, Item, KeysGate, Owner, Plan, Verdict},
         step::{Action, StepId, StepKind},
     },
@@ -152,7 +152,7 @@ impl Order<'_> {
     fn take_turns(&self, plan: &mut Plan, input: &Input) {
         let spec = input.spec;
         let is_member = |item: &Item| !self.forms_etcd && self.is(item, &[Action::EtcdMember]);
-        let needs_turn = |item: &Item| disrupts(item) || is_member(item) || self.is(item, &[Action::KubeadmPromote]);
+        let needs_turn = |item: &Item| item.disrupts() || is_member(item) || self.is(item, &[Action::KubeadmPromote]);
         let mut turns = Turns::default();
         // Without a cluster the leader has nothing to disrupt, and joins wait for its init through another gate.
         let control_planes = spec.control_planes().filter(|node| !self.forming || node.name != *self.leader);
@@ -172,7 +172,8 @@ impl Order<'_> {
         for item in items(plan).filter(|item| self.changes(item, &[Action::ClusterConfig])) {
             item.waits.extend(works.clone());
         }
-        let restarts = |item: &Item| disrupts(item) && matches!(self.kinds.get(&item.step), Some(StepKind::Service(_)));
+        let restarts =
+            |item: &Item| item.disrupts() && matches!(self.kinds.get(&item.step), Some(StepKind::Service(_)));
         // A worker that isn't Ready has nothing to lose, and its failure must not stop the others.
         let is_ready = |name| input.cluster.live().and_then(|live| live.nodes.get(name)).is_some_and(|node| node.ready);
         for node in spec.workers().filter(|node| is_ready(&node.name)) {
@@ -222,16 +223,11 @@ impl Order<'_> {
     }
 }
 
-/// Whether the plan restarts an etcd member that doesn't answer. One that joins disrupts nothing.
+/// Whether the plan restarts an etcd member that doesn't answer.
 fn revives(plan: &mut Plan, input: &Input, node: &NodeSpec) -> bool {
     let Some(Observation::Seen(seen)) = input.observations.get(&node.name) else { return false };
-    let restarts = |item: &Item| item.has(Impact::StopsMember) && disrupts(item);
     seen.facts.kubernetes.etcd.as_ref().is_none_or(|etcd| etcd.leader.is_none())
-        && items_of(&mut plan.chains, &node.name).iter().any(restarts)
-}
-
-fn disrupts(item: &Item) -> bool {
-    matches!(&item.verdict, Verdict::Change(change) if change.disrupts.is_some())
+        && items_of(&mut plan.chains, &node.name).iter().any(Item::restarts_member)
 }
 
 fn items(plan: &mut Plan) -> impl Iterator<Item = &mut Item> {

@@ -8,7 +8,7 @@ use ::kube::core::{ClusterResourceScope, NamespaceResourceScope, ObjectMeta};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
-use crate::model::drain::{CORDONED, NodePod};
+use crate::model::drain::{CORDONED, Loss, NodePod};
 use crate::model::live::{LiveNode, OWNED_LABELS, OWNED_TAINTS, PodSeen, Rollout};
 use crate::model::op::NodeTaint;
 use crate::model::runtime::RuntimeKind;
@@ -147,8 +147,15 @@ struct PodSpec {
 #[serde(default, rename_all = "camelCase")]
 struct Volume {
     name: String,
-    empty_dir: Option<IgnoredAny>,
+    empty_dir: Option<EmptyDir>,
     persistent_volume_claim: Option<Claim>,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+struct EmptyDir {
+    /// Empty for the node's disk. In memory, the content wouldn't survive a reboot either.
+    medium: String,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -227,14 +234,15 @@ impl Pod {
         let controller = self.metadata.owner_references.iter().flatten().find(|owner| owner.controller == Some(true));
         let (mut local, mut kept) = (Vec::new(), Vec::new());
         for volume in &self.spec.volumes {
-            if volume.empty_dir.is_some() {
-                local.push(format!("emptyDir {}", volume.name));
+            if volume.empty_dir.as_ref().is_some_and(|folder| folder.medium.is_empty()) {
+                local.push(Loss::EmptyDir(volume.name.clone()));
             }
             let claim = volume.persistent_volume_claim.as_ref();
             let claimed = claim.and_then(|claim| local_claims.get(&format!("{namespace}/{}", claim.claim_name)));
-            if let Some(LocalVolume { name, binds_pods }) = claimed {
-                let list = if *binds_pods { &mut kept } else { &mut local };
-                list.push(format!("local volume {name}"));
+            match claimed {
+                Some(LocalVolume { name, binds_pods: true }) => kept.push(name.clone()),
+                Some(LocalVolume { name, binds_pods: false }) => local.push(Loss::Volume(name.clone())),
+                None => {}
             }
         }
         NodePod {
@@ -244,6 +252,7 @@ impl Pod {
             mirror: self.metadata.annotations.iter().flatten().any(|(key, _)| key == "kubernetes.io/config.mirror"),
             ended: matches!(self.phase(), "Succeeded" | "Failed"),
             going: self.metadata.deletion_timestamp.is_some(),
+            finalizers: self.metadata.finalizers.clone().unwrap_or_default(),
             local,
             kept,
             held_by: Vec::new(),
@@ -471,11 +480,13 @@ mod tests {
         };
         let claims = [volume("bound", json!({"required": {}})), volume("free", json!(null))].into();
         let claim = |name: &str| json!({"name": name, "persistentVolumeClaim": {"claimName": name}});
-        let volumes = json!([claim("bound"), claim("free"), claim("remote"), {"name": "tmp", "emptyDir": {}}]);
+        let folder = |name: &str, medium: &str| json!({"name": name, "emptyDir": {"medium": medium}});
+        let volumes =
+            json!([claim("bound"), claim("free"), claim("remote"), folder("tmp", ""), folder("shm", "Memory")]);
         let pod = json!({"metadata": {"namespace": "a", "name": "p"}, "spec": {"volumes": volumes}});
         let pod = serde_json::from_value::<Pod>(pod).unwrap().on_node(&claims);
-        assert_eq!(pod.kept, ["local volume pv-bound"]);
-        assert_eq!(pod.local, ["local volume pv-free", "emptyDir tmp"]);
+        assert_eq!(pod.kept, ["pv-bound"]);
+        assert_eq!(pod.local, [Loss::Volume("pv-free".into()), Loss::EmptyDir("tmp".into())]);
     }
 
     #[test]

@@ -9,7 +9,7 @@ use k8s_openapi::api::certificates::v1::{CertificateSigningRequest, CertificateS
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 
 use super::{KubeError, all_node_pods, partial::Pod};
-use crate::model::drain::Fate;
+use crate::model::drain::{Fate, NodePod};
 use crate::model::name::NodeName;
 use crate::model::rolling::{Budget, DeprecatedApi, Rolling};
 
@@ -22,13 +22,10 @@ pub async fn rolling(client: &Client) -> Result<Rolling, KubeError> {
     Ok(Rolling { budgets, losing, deprecated })
 }
 
-async fn losing(client: &Client) -> Result<Vec<(NodeName, String)>, KubeError> {
-    let pods = all_node_pods(client).await?;
-    let losing = pods.into_iter().filter(|(_, pod)| !pod.going).filter_map(|(node, pod)| match pod.fate(true) {
-        Fate::Loses(what) => Some((node, format!("{pod}: {what}"))),
-        Fate::Stays | Fate::Leaves => None,
-    });
-    Ok(losing.collect())
+async fn losing(client: &Client) -> Result<Vec<(NodeName, NodePod)>, KubeError> {
+    let mut pods = all_node_pods(client).await?;
+    pods.retain(|(_, pod)| matches!(pod.fate(true), Fate::Loses(_)));
+    Ok(pods)
 }
 
 /// PodDisruptionBudgets that cover at least one pod. The others block nothing.

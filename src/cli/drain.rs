@@ -10,17 +10,23 @@ use crate::model::{
 /// How to drain a node.
 #[derive(Debug, Clone, Args)]
 pub struct DrainOptions {
-    /// How long draining one node may take
-    #[arg(long, value_name = "TIME", default_value = "5m", help_heading = "Drain options")]
-    drain_timeout: Timeout,
+    /// How long draining one node may take; default: the inventory's, or 5m
+    #[arg(long, value_name = "TIME", help_heading = "Drain options")]
+    drain_timeout: Option<Timeout>,
 
-    /// What to do if a PodDisruptionBudget still blocks an eviction after that time
-    #[arg(long, value_name = "WHAT", value_enum, default_value_t = Blocked::Abort)]
-    #[arg(help_heading = "Drain options")]
-    on_blocked: Blocked,
+    /// What to do with pods that haven't left after that time; default: the inventory's, or abort
+    #[arg(long, value_name = "WHAT", value_enum, help_heading = "Drain options")]
+    on_blocked: Option<Blocked>,
 
-    /// Also evict pods that lose local data, and pods without a controller, which nothing re-creates; also remove a node that
-    /// has local volumes
+    /// Also evict pods that lose an emptyDir
+    #[arg(long, help_heading = "Drain options")]
+    delete_emptydir_data: bool,
+
+    /// Also evict pods without a controller, which nothing re-creates
+    #[arg(long, help_heading = "Drain options")]
+    delete_unmanaged_pods: bool,
+
+    /// Both of these; also evict pods that lose a local volume, and remove a node that has local volumes
     #[arg(long, help_heading = "Drain options")]
     delete_local_data: bool,
 }
@@ -29,18 +35,22 @@ pub struct DrainOptions {
 enum Blocked {
     /// Stop, and uncordon the node
     Abort,
-    /// Delete the pod anyway
+    /// Delete them anyway
     Force,
 }
 
 impl DrainOptions {
-    pub fn policy(&self) -> DrainPolicy {
+    /// The inventory's policy with these options.
+    pub fn policy(&self, usual: DrainPolicy) -> DrainPolicy {
         DrainPolicy {
-            timeout_s: u32::try_from(self.drain_timeout.duration().as_secs()).unwrap_or(u32::MAX).max(1),
+            timeout: self.drain_timeout.unwrap_or(usual.timeout),
             on_blocked: match self.on_blocked {
-                Blocked::Abort => OnBlocked::Abort,
-                Blocked::Force => OnBlocked::Force,
+                None => usual.on_blocked,
+                Some(Blocked::Abort) => OnBlocked::Abort,
+                Some(Blocked::Force) => OnBlocked::Force,
             },
+            delete_emptydir_data: self.delete_emptydir_data || usual.delete_emptydir_data,
+            delete_unmanaged_pods: self.delete_unmanaged_pods || usual.delete_unmanaged_pods,
             delete_local_data: self.delete_local_data,
         }
     }

@@ -53,7 +53,7 @@ impl Upgrade {
         let means = open::means(&spec, &self.machines)?;
         let session = Session { expect: self.expect.as_deref(), ..self.changing.session(&self.machines, output) };
         let terms = RollTerms {
-            drain: self.drain.policy(),
+            drain: self.drain.policy(spec.drain),
             max_unavailable: self.max_unavailable,
             max_failed: self.max_failed,
         };

@@ -45,6 +45,12 @@ pub fn left_behind(plan: &Plan, report: &Report) -> Vec<String> {
         let Some(failure) = &chain.failure else { continue };
         let Some(planned) = plan.chains.iter().find(|planned| planned.owner == chain.owner) else { continue };
         let before = planned.items.iter().take_while(|item| item.step != failure.step);
+        // A failed drain uncordons its node, and reports the result itself.
+        let failed = planned.items.iter().find(|item| item.step == failure.step);
+        let mut ops = failed.into_iter().flat_map(|item| item.verdict.ops());
+        if ops.any(|op| matches!(op.work, Work::Cluster(ClusterOp::Drain { .. }))) {
+            continue;
+        }
         let mut cordoned = None;
         for op in before.flat_map(|item| item.verdict.ops()) {
             match &op.work {
@@ -104,7 +110,7 @@ mod tests {
     use crate::{
         engine::run::ChainReport,
         model::{
-            drain::{DrainPolicy, OnBlocked},
+            drain::DrainPolicy,
             event::Failure,
             op::Op,
             plan::{Chain, Change, Item, Verdict},
@@ -121,10 +127,10 @@ mod tests {
             let change = Change { diff: vec![], ops: works.into_iter().map(op).collect(), disrupts: None };
             Item::new(StepId::new(step), "", Verdict::Change(change))
         };
-        let policy = DrainPolicy { on_blocked: OnBlocked::Abort, delete_local_data: false, timeout_s: 300 };
-        let drain = ClusterOp::Drain { node: node.clone(), returns: true, policy };
+        let drain = ClusterOp::Drain { node: node.clone(), returns: true, policy: DrainPolicy::default() };
         let items = vec![
-            item("drain", vec![ClusterOp::Cordon { node: node.clone() }, drain]),
+            item("cordon", vec![ClusterOp::Cordon { node: node.clone() }]),
+            item("drain", vec![drain]),
             item("kubelet", vec![]),
             item("uncordon", vec![ClusterOp::Uncordon { node: node.clone() }]),
             item("after", vec![]),
@@ -143,7 +149,6 @@ mod tests {
                 ChainReport { owner: owner.clone(), outcome: Outcome::Failed, changed: 0, seconds: 0.0, failure };
             left_behind(&plan, &Report::new(vec![chain], 0.0)).join("; ")
         };
-        // A failed drain uncordons the node itself.
         assert_eq!(left("drain"), "");
         assert!(["kubelet", "uncordon"].iter().all(|step| left(step).starts_with("cp1 is still cordoned")));
         assert_eq!(left("after"), "");

@@ -17,6 +17,7 @@ use crate::model::backup::{AgeRecipient, Calendar};
 use crate::model::ca::CaDigest;
 use crate::model::cluster::{EndpointKind, Mtu, NetworkKind, Role, RuntimeKind, SecurityProfile};
 use crate::model::component::Component;
+use crate::model::drain::DrainPolicy;
 use crate::model::encryption::EncryptionProvider;
 use crate::model::etcd::EtcdLayout;
 use crate::model::host_key::HostKey;
@@ -46,6 +47,8 @@ pub struct Inventory {
     pub network: Network,
     pub firewall: Firewall,
     pub time: Time,
+    /// No other value depends on it, so it needs no positions.
+    pub drain: DrainPolicy,
     pub backup: Backup,
     pub etcd: Etcd,
     pub encryption: Encryption,

@@ -32,6 +32,7 @@ pub fn inventory(document: &Document<'_>, places: &Places) -> Inventory {
         network: root.table("network").map(tables::network).unwrap_or_default(),
         firewall: root.table("firewall").map(tables::firewall).unwrap_or_default(),
         time: root.table("time").map(tables::time).unwrap_or_default(),
+        drain: root.table("drain").map(tables::drain).unwrap_or_default(),
         etcd: root.table("etcd").map(tables::etcd).unwrap_or_default(),
         backup: root.table("backup").map(|table| tables::backup(table, places)).unwrap_or_default(),
         encryption: root.table("encryption").map(tables::encryption).unwrap_or_default(),

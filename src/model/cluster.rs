@@ -10,6 +10,7 @@ use super::authorization::AuthorizationSpec;
 use super::backup::{AgeRecipient, Schedule};
 use super::ca::{CaDigest, CaFile};
 use super::component::Component;
+use super::drain::DrainPolicy;
 use super::encryption::EncryptionProvider;
 use super::etcd::EtcdLayout;
 use super::image::{ImageRepository, ImageTag};
@@ -71,6 +72,8 @@ pub struct ClusterSpec {
     pub images: ImagesSpec,
     /// Time synchronisation.
     pub time: TimeSpec,
+    /// How nodes are drained, unless a command's options say otherwise.
+    pub drain: DrainPolicy,
     /// Backups.
     pub backup: BackupSpec,
     /// How Secrets are encrypted at rest; `None` if they aren't. Can't be turned off again.
@@ -154,6 +157,7 @@ impl ClusterSpec {
             proxy: None,
             images: ImagesSpec::default(),
             time: TimeSpec::default(),
+            drain: DrainPolicy::default(),
             backup: BackupSpec::default(),
             encryption: None,
             security: SecurityProfile::default(),

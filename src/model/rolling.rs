@@ -5,7 +5,7 @@ use std::str::FromStr;
 use serde::Serialize;
 
 use super::{
-    drain::{DrainPolicy, OnBlocked},
+    drain::{DrainPolicy, NodePod},
     invalid::Invalid,
     name::NodeName,
     version::KubeVersion,
@@ -16,8 +16,8 @@ use super::{
 pub struct Rolling {
     /// All PodDisruptionBudgets that cover a pod.
     pub budgets: Vec<Budget>,
-    /// Pods that would lose data if evicted: the node, and the pod with what it would lose.
-    pub losing: Vec<(NodeName, String)>,
+    /// Pods that would lose something if evicted, with their nodes.
+    pub losing: Vec<(NodeName, NodePod)>,
     /// API versions that clients have used since the API server that answered started, and that a later minor version removes.
     pub deprecated: Vec<DeprecatedApi>,
 }
@@ -80,14 +80,16 @@ pub struct RollTerms {
     pub max_failed: usize,
 }
 
+impl RollTerms {
+    /// One worker at a time, and stop at the first failure.
+    pub fn with(drain: DrainPolicy) -> Self {
+        Self { drain, max_unavailable: MaxUnavailable::Number(1), max_failed: 0 }
+    }
+}
+
 impl Default for RollTerms {
-    /// One worker at a time, five minutes for each drain, no forced evictions, and stop at the first failure.
     fn default() -> Self {
-        Self {
-            drain: DrainPolicy { on_blocked: OnBlocked::Abort, delete_local_data: false, timeout_s: 300 },
-            max_unavailable: MaxUnavailable::Number(1),
-            max_failed: 0,
-        }
+        Self::with(DrainPolicy::default())
     }
 }
 

@@ -37,6 +37,11 @@ impl Timeout {
         Ok(Self(limit))
     }
 
+    /// In whole seconds, as ops have it.
+    pub fn seconds(self) -> u32 {
+        u32::try_from(self.0.as_secs()).unwrap_or(u32::MAX).max(1)
+    }
+
     /// The time limit as a [`Duration`].
     pub const fn duration(self) -> Duration {
         self.0

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     model::{
         cluster::{ClusterSpec, NodeSpec},
-        drain::{DrainPolicy, Fate, NodePod, NodeVolume},
+        drain::{DrainPolicy, Fate, Loss, NodePod, NodeVolume},
         facts::EtcdMember,
         hex::Hex,
         live::{Cluster, Live, LiveNode},
@@ -259,23 +259,20 @@ impl<'a> View<'a> {
         if terms.dead || self.node.is_none() {
             return Verdict::Satisfied;
         }
-        let (mut diff, mut losing) = (Vec::new(), Vec::new());
-        for pod in pods {
-            match pod.fate(false) {
-                Fate::Stays => {}
-                Fate::Leaves => diff.push(format!("- pod {pod}{}", held(pod))),
-                Fate::Loses(what) => {
-                    diff.push(format!("- pod {pod}: {what}{}", held(pod)));
-                    losing.push(format!("{pod} ({what})"));
-                }
-            }
-        }
-        if !losing.is_empty() && !terms.drain.delete_local_data {
+        if let Some(losing) = terms.drain.unaccepted(pods, false) {
             return op::refused(
-                format!("pods would lose data or not come back: {}", losing.join(", ")),
-                "pass --delete-local-data if that data may be lost",
+                format!("pods would lose data or not come back: {}", losing.pods.join(", ")),
+                losing.hint,
             );
         }
+        let line = |pod: &NodePod| match pod.fate(false) {
+            Fate::Stays => None,
+            // Only its finalizers are left, and the Node object can go without them.
+            _ if pod.going && pod.ended => None,
+            Fate::Leaves => Some(format!("- pod {pod}{}", held(pod))),
+            Fate::Loses(what) => Some(format!("- pod {pod}: {}{}", Loss::listed(&what), held(pod))),
+        };
+        let diff: Vec<String> = pods.iter().filter_map(line).collect();
         if diff.is_empty() {
             return Verdict::Satisfied;
         }
@@ -283,7 +280,7 @@ impl<'a> View<'a> {
         let node = self.name().clone();
         let what = format!("drain node {node}");
         let call = ClusterOp::Drain { node, returns: false, policy: terms.drain };
-        change(diff, [op::cluster("node.drain", what, call, terms.drain.timeout_s)], Some(disrupts))
+        change(diff, [op::cluster("node.drain", what, call, terms.drain.timeout.seconds())], Some(disrupts))
     }
 
     fn leadership(&self) -> Verdict {

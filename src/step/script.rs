@@ -25,7 +25,7 @@ pub fn judge(id: &StepId, title: &str, script: &Script, context: &Context<'_>) -
             let mut diff = vec![format!("~ check failed with exit status {}{said}", answer.code)];
             let mut lines = mask::Lines::default();
             diff.extend(script.run.lines().map(|line| format!("$ {}", lines.mask(line))));
-            let limit = u32::try_from(script.timeout.duration().as_secs()).unwrap_or(u32::MAX).max(1);
+            let limit = script.timeout.seconds();
             let run = proxy::exports(context.spec) + &script.run;
             op::change(diff, vec![op::node("script.run", title, run, limit).found(Finding::Symptoms)])
         }

@@ -148,11 +148,8 @@ fn blocking_pdb_is_reported(lab: &Lab) {
         });
     };
     patch(3);
-    let refused = upgrade(lab, &["--to", TO]);
-    for word in ["PodDisruptionBudget rolling/web", "rolling/web-", "on w"] {
-        assert!(refused.stderr.contains(word), "{word:?} is missing: {refused}");
-    }
-    refused.failure(1);
+    let planned = upgrade(lab, &["--to", TO, "--plan"]).success();
+    assert!(planned.contains("PodDisruptionBudget rolling/web never allows an eviction of web-"), "{planned}");
     patch(2);
 }
 

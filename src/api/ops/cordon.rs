@@ -19,19 +19,27 @@ pub(super) async fn cordon(session: &Session, node: &NodeName) -> Result<Vec<Str
 pub(super) async fn uncordon(session: &Session, node: &NodeName) -> Result<Vec<String>, ActionError> {
     match patch(session, node, false).await {
         Err(error) if error.is_not_found() => Ok(Vec::new()),
-        outcome => outcome.map(|()| Vec::new()).map_err(ActionError::of(format!("uncordon node {node}"))),
+        outcome => outcome.map(|_| Vec::new()).map_err(ActionError::of(format!("uncordon node {node}"))),
     }
 }
 
-async fn patch(session: &Session, node: &NodeName, close: bool) -> Result<(), KubeError> {
+/// The state of a node after a [`patch`].
+pub(super) enum Now {
+    Open,
+    Cordoned,
+}
+
+pub(super) async fn patch(session: &Session, node: &NodeName, close: bool) -> Result<Now, KubeError> {
     let name = &ObjectRef { api_version: "v1".into(), kind: "Node".into(), namespace: None, name: node.to_string() };
     let patched = session.call(|client| async move {
         let api: Api<DynamicObject> = view::dynamic(&client, name);
         let failed = |error| KubeError::new(name.to_string(), error);
-        let found = serde_json::to_value(api.get(node.as_str()).await.map_err(failed)?).expect("it came as JSON");
-        let Some(patch) = merge_patch(&found, close) else { return Ok(()) };
-        let params = PatchParams { field_manager: Some(FIELD_MANAGER.into()), ..PatchParams::default() };
-        api.patch(node.as_str(), &params, &Patch::Merge(patch)).await.map(drop).map_err(failed)
+        let mut found = api.get(node.as_str()).await.map_err(failed)?;
+        if let Some(patch) = merge_patch(&serde_json::to_value(&found).expect("it came as JSON"), close) {
+            let params = PatchParams { field_manager: Some(FIELD_MANAGER.into()), ..PatchParams::default() };
+            found = api.patch(node.as_str(), &params, &Patch::Merge(patch)).await.map_err(failed)?;
+        }
+        Ok(if found.data["spec"]["unschedulable"] == true { Now::Cordoned } else { Now::Open })
     });
     patched.await
 }

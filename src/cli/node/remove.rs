@@ -6,7 +6,7 @@ use crate::{
     cli::{Machines, Output, changing::Changing, drain::DrainOptions, open},
     engine::{Failure, workflows::remove},
     error::ExitStatus,
-    model::name::NodeName,
+    model::{cluster::ClusterSpec, name::NodeName},
     plan::remove::Terms,
 };
 
@@ -52,8 +52,8 @@ pub struct Options {
 
 impl Options {
     /// The terms of a removal after which no other machine joins under the same name.
-    pub fn terms(&self) -> Terms {
-        Terms { drain: self.drain.policy(), purge: self.purge, dead: self.dead, replaced: false }
+    pub fn terms(&self, spec: &ClusterSpec) -> Terms {
+        Terms { drain: self.drain.policy(spec.drain), purge: self.purge, dead: self.dead, replaced: false }
     }
 }
 
@@ -63,6 +63,6 @@ impl Remove {
         let spec = draft.spec(std::env::home_dir().as_deref())?;
         let session = self.changing.session(&self.machines, output);
         let means = open::means(&spec, &self.machines)?;
-        remove::Remove { name: &self.name, terms: self.options.terms() }.run(&session, &means, spec, draft).await
+        remove::Remove { name: &self.name, terms: self.options.terms(&spec) }.run(&session, &means, spec, draft).await
     }
 }

@@ -57,7 +57,7 @@ impl Replace {
             name: &self.name,
             address: self.address.as_ref(),
             node_ips: self.node_ip.as_ref(),
-            terms: self.options.terms(),
+            terms: self.options.terms(&spec),
         };
         // A mistyped name is reported before the prompt for sudo's password.
         replace.old_node(&session, &spec)?;

@@ -67,7 +67,7 @@ async fn unsafe_removals_change_nothing() {
     cluster.assert_refused(remove(&cluster, "w9", terms()).await, "nor the cluster has such a node");
     cluster.assert_refused(remove(&cluster, "w1", Terms { dead: true, ..terms() }).await, "so it isn't dead");
     cluster.state().pods.insert(name("w1"), vec![pod(None)]);
-    cluster.assert_refused(remove(&cluster, "w1", terms()).await, "--delete-local-data");
+    cluster.assert_refused(remove(&cluster, "w1", terms()).await, "--delete-unmanaged-pods");
     cluster.state().power_off("10.0.0.12");
     cluster.assert_refused(remove(&cluster, "cp2", terms()).await, "pass --dead");
     cluster.assert_refused(remove(&cluster, "cp3", terms()).await, "bring the other control planes back first");

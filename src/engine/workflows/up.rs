@@ -105,7 +105,8 @@ async fn roll(desired: &Desired, survey: &Survey) -> Option<Plan> {
         .await
         .inspect_err(|error| tracing::warn!("can't plan a rolling update: {error}"))
         .ok()?;
-    plan::upgrade::build(&plan::upgrade::Input { base, rolling: &rolling, terms: RollTerms::default(), later: &[] })
+    let terms = RollTerms::with(desired.spec.drain);
+    plan::upgrade::build(&plan::upgrade::Input { base, rolling: &rolling, terms, later: &[] })
 }
 
 /// A running cluster that all nodes have joined.

@@ -14,6 +14,7 @@ use crate::inventory::{Places, catalogue, owned};
 use crate::model::authorization::OnFailure;
 use crate::model::cluster::{EndpointKind, Mtu, NetworkKind, SecurityProfile};
 use crate::model::component::Component;
+use crate::model::drain::{DrainPolicy, OnBlocked};
 use crate::model::encryption::EncryptionProvider;
 use crate::model::etcd::EtcdLayout;
 use crate::model::invalid::Invalid;
@@ -181,6 +182,21 @@ pub fn time(mut table: Table<'_>) -> Time {
     }
     table.finish(elsewhere);
     time
+}
+
+/// `[drain]`
+pub fn drain(mut table: Table<'_>) -> DrainPolicy {
+    let usual = DrainPolicy::default();
+    let choices = [OnBlocked::Abort, OnBlocked::Force].map(|choice| (choice.as_str(), choice));
+    let drain = DrainPolicy {
+        timeout: table.parsed("timeout").map_or(usual.timeout, |given| given.value),
+        on_blocked: table.choice("on-blocked", &choices).map_or(usual.on_blocked, |given| given.value),
+        delete_emptydir_data: table.boolean("delete-emptydir-data").is_some_and(|given| given.value),
+        delete_unmanaged_pods: table.boolean("delete-unmanaged-pods").is_some_and(|given| given.value),
+        ..usual
+    };
+    table.finish(elsewhere);
+    drain
 }
 
 /// `[etcd]`

@@ -3,7 +3,6 @@ use std::collections::BTreeMap;
 use super::*;
 use crate::{
     model::{
-        drain::OnBlocked,
         facts::{ClusterIdentity, Etcd},
         node::Role,
         observe::CommandSeen,
@@ -67,12 +66,7 @@ impl World {
             seen.commands.insert(leave::FOUND.into(), found);
             observations.insert(node.name.clone(), Observation::Seen(Box::new(seen)));
         }
-        let terms = Terms {
-            drain: DrainPolicy { timeout_s: 300, on_blocked: OnBlocked::Abort, delete_local_data: false },
-            purge: false,
-            dead: false,
-            replaced: false,
-        };
+        let terms = Terms { drain: DrainPolicy::default(), purge: false, dead: false, replaced: false };
         Self { spec, observations, live, pods: Vec::new(), volumes: Vec::new(), terms }
     }
 
@@ -220,7 +214,7 @@ fn pods_that_lose_data_are_listed() {
     };
     world.pods = vec![
         pod.clone(),
-        NodePod { local: vec!["emptyDir data".into()], held_by: vec!["db".into()], name: "db-1".into(), ..pod },
+        NodePod { local: vec![Loss::EmptyDir("data".into())], held_by: vec!["db".into()], name: "db-1".into(), ..pod },
     ];
     let refused = changes(&world.plan("w1"));
     assert!(

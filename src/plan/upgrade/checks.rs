@@ -74,7 +74,6 @@ pub fn cluster(roll: &Roll, versions: &Versions, drained: &BTreeSet<NodeName>) -
             refuse_unlisted(roll.spec, roll.live),
         ),
         checked("upgrade.local-data", "no pod loses data when its node is drained", local_data(roll, drained)),
-        checked("upgrade.disruption-budgets", "no PodDisruptionBudget blocks a drain", budgets(roll, drained)),
     ]
 }
 
@@ -262,57 +261,11 @@ fn etcd(roll: &Roll, drained: &BTreeSet<NodeName>) -> Option<Refusal> {
 
 /// Reported before anything changes, instead of by the first drain.
 fn local_data(roll: &Roll, drained: &BTreeSet<NodeName>) -> Option<Refusal> {
-    if roll.input.terms.drain.delete_local_data {
-        return None;
-    }
-    let losing: Vec<String> = (roll.input.rolling.losing.iter())
-        .filter(|(node, _)| drained.contains(node))
-        .map(|(node, pod)| format!("{pod} (on {node})"))
-        .collect();
-    let most = losing.len().min(8);
-    let more = if losing.len() > most { format!(" and {} more", losing.len() - most) } else { String::new() };
-    if losing.is_empty() {
-        return None;
-    }
+    let pods = roll.input.rolling.losing.iter().filter(|(node, _)| drained.contains(node)).map(|(_, pod)| pod);
+    let losing = roll.input.terms.drain.unaccepted(pods, true)?;
     refuse(
-        format!(
-            "pods would lose data or not come back if their nodes were drained: {}{more}",
-            losing[..most].join("; ")
-        ),
-        format!(
-            "move them yourself, or accept the loss: `kbootstrap upgrade --to {} --delete-local-data`",
-            roll.last.kubernetes()
-        ),
-    )
-}
-
-/// A PodDisruptionBudget that requires as many pods as there are never allows an eviction.
-fn budgets(roll: &Roll, drained: &BTreeSet<NodeName>) -> Option<Refusal> {
-    let rolled = |node: &Option<String>| {
-        let name = node.as_deref().and_then(|name| NodeName::new(name).ok());
-        name.is_some_and(|name| drained.contains(&name))
-    };
-    let blocking = roll.input.rolling.budgets.iter().find_map(|budget| {
-        let pods: Vec<String> = budget
-            .pods
-            .iter()
-            .filter(|(_, node)| rolled(node))
-            .map(|(pod, node)| format!("{}/{pod} on {}", budget.namespace, node.as_deref().unwrap_or("no node")))
-            .collect();
-        (budget.never && !pods.is_empty()).then_some((budget, pods))
-    });
-    let (budget, pods) = blocking?;
-    refuse(
-        format!(
-            "PodDisruptionBudget {}/{} never allows an eviction of its pods ({}), so their nodes can't be drained",
-            budget.namespace,
-            budget.name,
-            pods.join(", ")
-        ),
-        format!(
-            "allow one eviction during the upgrade: `kubectl -n {} edit poddisruptionbudget {}`, or add a replica",
-            budget.namespace, budget.name
-        ),
+        format!("pods would lose data or not come back if their nodes were drained: {}", losing.pods.join("; ")),
+        losing.hint,
     )
 }
 
@@ -381,7 +334,7 @@ pub fn notices(roll: &Roll) -> Vec<Notice> {
             hint: Some("change its clients to a newer version of that API, or they fail after the upgrade".into()),
         });
     }
-    for budget in roll.input.rolling.budgets.iter().filter(|budget| budget.allowed < 1 && !budget.never) {
+    for budget in roll.input.rolling.budgets.iter().filter(|budget| budget.allowed < 1) {
         notices.push(Notice {
             node: None,
             text: format!("PodDisruptionBudget {}/{} allows no eviction at the moment", budget.namespace, budget.name),

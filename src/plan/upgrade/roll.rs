@@ -193,7 +193,7 @@ fn drain(roll: &Roll, node: &NodeName) -> Item {
     let drain = ClusterOp::Drain { node: node.clone(), returns: true, policy };
     let ops = vec![
         op::cluster("node.cordon", format!("cordon {node}"), cordon, 60),
-        op::cluster("node.drain", format!("drain {node}"), drain, policy.timeout_s).needs_turn(),
+        op::cluster("node.drain", format!("drain {node}"), drain, policy.timeout.seconds()).needs_turn(),
     ];
     let disrupts = Some("its pods are evicted, and it is out of service for a minute or two".to_owned());
     item("upgrade.drain", "its pods run elsewhere", Verdict::Change(Change { diff: vec![], ops, disrupts }))

@@ -4,6 +4,7 @@ use super::*;
 use crate::{
     model::{
         cluster::NodeSpec,
+        drain::{Loss, NodePod},
         facts::{Disk, Etcd, EtcdMember},
         live::{LiveNode, PodSeen},
         name::ClusterName,
@@ -204,6 +205,12 @@ impl World {
         assert!(!found[0].1.hint.is_empty());
         found[0].1.reason.clone()
     }
+}
+
+/// A pod with an `emptyDir`.
+fn cache() -> NodePod {
+    let (local, controller) = (vec![Loss::EmptyDir("tmp".into())], Some("ReplicaSet".into()));
+    NodePod { namespace: "default".into(), name: "cache".into(), local, controller, ..NodePod::default() }
 }
 
 fn pod(image: &str) -> PodSeen {

@@ -94,16 +94,12 @@ fn blocking_pdb_is_reported_with_its_pods() {
         pods: vec![("web-1".into(), Some("w1".into())), ("web-2".into(), Some("w2".into()))],
     };
     world.rolling.budgets = vec![budget(true)];
-    let reason = world.refused("upgrade.disruption-budgets");
-    assert!(
-        reason.contains("PodDisruptionBudget shop/web") && reason.contains("shop/web-1 on w1, shop/web-2 on w2"),
-        "{reason}"
-    );
-    // If it only allows none at the moment, the drain waits.
-    world.rolling.budgets = vec![budget(false)];
     let plan = world.plan();
-    assert_eq!(plan.refusals().count(), 0);
-    assert!(plan.notices.iter().any(|notice| notice.text.contains("shop/web")));
+    assert_eq!(plan.refusals().count(), 0, "an operator may move the pods when their node is cordoned");
+    let said = |plan: Plan| plan.notices.into_iter().map(|notice| notice.text).find(|text| text.contains("shop/web"));
+    assert!(said(plan).unwrap().contains("never allows an eviction of web-1 on w1, web-2 on w2"));
+    world.rolling.budgets = vec![budget(false)];
+    assert!(said(world.plan()).unwrap().contains("at the moment"));
     // Its pods are on nodes that don't have to be drained any more.
     world.rolling.budgets = vec![budget(true)];
     world.rolled("w1");
@@ -111,14 +107,14 @@ fn blocking_pdb_is_reported_with_its_pods() {
     for node in ["cp1", "cp2", "cp3"] {
         world.rolled(node);
     }
-    assert_eq!(world.plan().refusals().count(), 0);
+    assert_eq!(said(world.plan()), None);
 }
 
 #[test]
 fn loss_of_local_data_is_refused() {
     let mut world = World::new("1.31.13");
-    world.rolling.losing = vec![(name("w1"), "default/cache: emptyDir tmp".into())];
-    assert!(world.refused("upgrade.local-data").contains("default/cache: emptyDir tmp (on w1)"));
+    world.rolling.losing = vec![(name("w1"), cache())];
+    assert!(world.refused("upgrade.local-data").contains("default/cache (emptyDir tmp)"));
     world.rolled("w1");
     for node in ["cp1", "cp2", "cp3"] {
         world.rolled(node);

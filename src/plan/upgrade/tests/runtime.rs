@@ -78,14 +78,8 @@ fn runtime_rollout_has_the_same_conditions() {
     world.seen("cp2").facts.kubernetes.readyz = Some(500);
     assert_eq!(world.refused(checks::ETCD), "the API server of cp2 isn't ready");
     let mut world = World::with_another_runtime();
-    world.rolling.budgets.push(Budget {
-        namespace: "shop".into(),
-        name: "web".into(),
-        never: true,
-        pods: vec![("web-1".into(), Some("w1".into()))],
-        allowed: 0,
-    });
-    assert!(world.refused("upgrade.disruption-budgets").contains("shop/web-1 on w1"));
+    world.rolling.losing = vec![(name("w1"), cache())];
+    assert!(world.refused("upgrade.local-data").contains("default/cache"));
     // A node that already has the new runtime isn't drained.
     world.runtime("w1", NEWER);
     assert_eq!(world.plan().refusals().count(), 0);

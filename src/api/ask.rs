@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use super::{AdminConf, Answer, KubeError, Link, client, manifests, view};
+use futures::FutureExt;
+
+use super::{AdminConf, Answer, KubeError, Link, client, faults::faults, manifests, view};
 use crate::model::live::{Live, ObjectRef};
 use crate::model::manifest::{LiveSets, UserSet};
 
@@ -25,8 +27,8 @@ pub async fn ask(
                 None => Ok(LiveSets::default()),
             }
         };
-        let (live, sets) = tokio::try_join!(view(&client, asked), compared)?;
-        Ok::<_, KubeError>(Live { sets, ..live })
+        let (live, sets, faults) = tokio::try_join!(view(&client, asked), compared, faults(&client).map(Ok))?;
+        Ok::<_, KubeError>(Live { sets, faults, ..live })
     };
     match answer.await {
         Ok(live) => Answer::Said(Box::new(live)),

@@ -1,10 +1,13 @@
 //! The Kubernetes API over SSH: a client, the state of the cluster, and what that state means.
 
 mod admin_conf;
+mod admission;
 mod ask;
+mod boots;
 mod classify;
 mod client;
 mod error;
+mod faults;
 mod kubeconfig;
 mod link;
 pub(crate) mod manifests;

@@ -8,24 +8,27 @@ use ::kube::core::Selector;
 use k8s_openapi::api::certificates::v1::{CertificateSigningRequest, CertificateSigningRequestStatus};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 
-use super::{KubeError, all_node_pods, partial::Pod};
-use crate::model::drain::{Fate, NodePod};
+use super::{KubeError, SYSTEM, admission::dead_webhooks, all_node_pods, boots, partial::Pod};
+use crate::model::drain::Fate;
 use crate::model::name::NodeName;
-use crate::model::rolling::{Budget, DeprecatedApi, Rolling};
+use crate::model::rolling::{Budget, DeadWebhook, DeprecatedApi, Rolling};
 
-/// Reads PodDisruptionBudgets, pods that would lose something, and deprecated APIs in use.
+/// Reads all of it. `image` is that of test pods.
 ///
 /// # Errors
 /// Any failed API call.
-pub async fn rolling(client: &Client) -> Result<Rolling, KubeError> {
-    let (budgets, losing, deprecated) = tokio::try_join!(budgets(client), losing(client), deprecated(client))?;
-    Ok(Rolling { budgets, losing, deprecated })
-}
-
-async fn losing(client: &Client) -> Result<Vec<(NodeName, NodePod)>, KubeError> {
-    let mut pods = all_node_pods(client).await?;
-    pods.retain(|(_, pod)| matches!(pod.fate(true), Fate::Loses(_)));
-    Ok(pods)
+pub async fn rolling(client: &Client, image: &str) -> Result<Rolling, KubeError> {
+    let (budgets, mut pods, deprecated, boots) =
+        tokio::try_join!(budgets(client), all_node_pods(client), deprecated(client), boots::read(client))?;
+    pods.retain(|(_, pod)| pod.fate(true) != Fate::Stays && !pod.ended);
+    let namespaces = pods.iter().map(|(_, pod)| pod.namespace.clone()).chain([SYSTEM.to_owned()]).collect();
+    let dead = |(namespace, message): (String, String)| {
+        let nodes = pods.iter().filter(|(_, pod)| pod.namespace == namespace).map(|(node, _)| node.clone()).collect();
+        DeadWebhook { is_system: namespace == SYSTEM, namespace, message, nodes }
+    };
+    let dead_webhooks = dead_webhooks(client, namespaces, image).await.into_iter().map(dead).collect();
+    pods.retain(|(_, pod)| pod.fate(true) != Fate::Leaves);
+    Ok(Rolling { budgets, losing: pods, dead_webhooks, deprecated, boots })
 }
 
 /// PodDisruptionBudgets that cover at least one pod. The others block nothing.

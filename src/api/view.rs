@@ -17,6 +17,7 @@ use super::{
     partial::{DaemonSet, Deployment, Node, Pod},
 };
 use crate::model::facts::ClusterIdentity;
+use crate::model::faults::Faults;
 use crate::model::live::{Live, LiveNode, ObjectRef, PodSeen, Rollout};
 use crate::model::manifest::{LiveSets, SET};
 use crate::model::name::NodeName;
@@ -99,6 +100,7 @@ async fn read(client: &Client, asked: &[ObjectRef]) -> Result<Live, KubeError> {
         coredns_pods,
         daemon_sets,
         tokens,
+        faults: Faults::default(),
     })
 }
 

@@ -96,14 +96,26 @@ impl Access {
         // Only the witness knows the state of its etcd member.
         let listed = layout::present(spec, None, &observations).and_then(|name| spec.node(&name));
         let marked = spec.workers().find(|node| node.etcd_witness == Some(true) && spec.is_member(node));
-        if let Some(witness) = listed.or(marked) {
-            let ask = Ask::new(reads);
-            let asked = gather::Target { name: witness.name.clone(), ssh: self.target(witness), ask, keep: false };
-            let seen = gather::observe(Arc::clone(connector), vec![asked]).await;
-            observations.extend(seen.into_iter().map(|(name, node)| (name, node.observation)));
-        }
+        observations.extend(self.look_at(listed.or(marked).into_iter(), reads).await);
         let (spec, connector) = (spec.clone(), Arc::clone(connector));
         ControlPlanes { spec, connector, observations, link: Arc::new(link), routes, admin_conf }
+    }
+
+    /// Observes other nodes.
+    pub async fn look_at<'a>(
+        &self,
+        nodes: impl Iterator<Item = &'a NodeSpec>,
+        reads: &[Read],
+    ) -> BTreeMap<NodeName, Observation> {
+        let ask = Ask::new(reads);
+        let target = |node: &NodeSpec| gather::Target {
+            name: node.name.clone(),
+            ssh: self.target(node),
+            ask: ask.clone(),
+            keep: false,
+        };
+        let seen = gather::observe(Arc::clone(&self.connector), nodes.map(target).collect()).await;
+        seen.into_iter().map(|(name, node)| (name, node.observation)).collect()
     }
 }
 

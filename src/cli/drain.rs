@@ -3,9 +3,37 @@
 use clap::{Args, ValueEnum};
 
 use crate::model::{
+    cluster::ClusterSpec,
     drain::{DrainPolicy, OnBlocked},
+    rolling::{MaxUnavailable, RollTerms},
     timeout::Timeout,
 };
+
+/// How to change a cluster node by node.
+#[derive(Debug, Clone, Args)]
+pub struct RollOptions {
+    /// How many workers to change at the same time: a number, or a share such as 25%. One worker of each zone stays in service
+    /// if the zone has several
+    #[arg(long, value_name = "WORKERS", default_value = "1")]
+    max_unavailable: MaxUnavailable,
+
+    /// How many workers may fail without stopping the run
+    #[arg(long, value_name = "WORKERS", default_value_t = 0)]
+    max_failed: usize,
+
+    #[command(flatten)]
+    drain: DrainOptions,
+}
+
+impl RollOptions {
+    pub fn terms(&self, spec: &ClusterSpec) -> RollTerms {
+        RollTerms {
+            drain: self.drain.policy(spec.drain),
+            max_unavailable: self.max_unavailable,
+            max_failed: self.max_failed,
+        }
+    }
+}
 
 /// How to drain a node.
 #[derive(Debug, Clone, Args)]

@@ -5,7 +5,7 @@ use clap::Command;
 /// Every command is in one group.
 const GROUPS: [(&str, &[&str]); 5] = [
     ("Create a cluster", &["init", "check", "preflight", "plan", "up", "kubeconfig"]),
-    ("Maintain it", &["node", "upgrade", "backup", "restore", "etcd", "certs", "secrets", "reset"]),
+    ("Maintain it", &["node", "upgrade", "patch", "reboot", "backup", "restore", "etcd", "certs", "secrets", "reset"]),
     ("Inspect it", &["status", "facts", "audit", "ssh", "exec", "runs", "report"]),
     ("Extend it", &["platform", "playbook"]),
     ("Other commands", &["completions", "man", "version"]),

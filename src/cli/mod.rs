@@ -19,6 +19,7 @@ mod init;
 mod inventory;
 mod kubeconfig;
 mod kustomize;
+mod maintain;
 mod man;
 mod node;
 mod open;
@@ -130,6 +131,8 @@ pub enum Command {
     #[command(alias = "destroy")]
     Reset(reset::Reset),
     Upgrade(upgrade::Upgrade),
+    Patch(maintain::Patch),
+    Reboot(maintain::Reboot),
     Status(status::Status),
     Audit(audit::Audit),
     Ssh(ssh::Ssh),
@@ -163,6 +166,8 @@ impl Command {
             Self::Node(node) => talking(node.run(output)),
             Self::Reset(reset) => talking(reset.run(output)),
             Self::Upgrade(upgrade) => talking(upgrade.run(output)),
+            Self::Patch(patch) => talking(patch.run(output)),
+            Self::Reboot(reboot) => talking(reboot.run(output)),
             Self::Status(status) => talking(status.run(output)),
             Self::Audit(audit) => talking(audit.run(output)),
             Self::Ssh(ssh) => ssh.run(),

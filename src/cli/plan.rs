@@ -80,7 +80,7 @@ fn write_scripts(plan: &Planned, folder: &Path) -> io::Result<usize> {
         let ops = chain.items.iter().flat_map(|item| item.verdict.ops().iter().map(move |op| (&item.step, op)));
         let scripts = ops.filter_map(|(step, op)| match &op.work {
             Work::Node { script, .. } => Some((step, op, script)),
-            Work::Cluster(_) => None,
+            Work::Reboot { .. } | Work::Cluster(_) => None,
         });
         for (number, (step, op, script)) in (1..).zip(scripts) {
             if number == 1 {

@@ -1,5 +1,7 @@
 //! `kbootstrap status`: the current health of the cluster.
 
+mod reboots;
+
 use std::{
     io::{IsTerminal, stdout},
     sync::Arc,
@@ -19,13 +21,14 @@ use crate::{
     backup,
     engine::Failure,
     error::{Error, ExitStatus},
+    facts::boot,
     model::{
         believed,
         cluster::ClusterSpec,
         facts::Etcd,
         live::{Cluster, Live},
         name::NodeName,
-        node::Role,
+        node::{NodeSpec, Role},
         observe::{Observation, facts},
     },
     node::{certificates, etcd_takeover},
@@ -38,7 +41,7 @@ use crate::{
 /// Show the health of the cluster, its nodes and etcd
 ///
 /// The exit status is 0 if the cluster is healthy, 4 if it runs but nodes are missing or not ready, or a control plane
-/// can't be reached, and 1 otherwise. It logs in only to etcd's members; to test SSH on all nodes, run `kbootstrap exec -- true`.
+/// can't be reached, and 1 otherwise. It also warns of nodes that need a reboot. With --watch, it logs in only to etcd's members.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: kbootstrap status --test")]
 pub struct Status {
@@ -64,6 +67,13 @@ impl Status {
         }
         let access = Access::new(&self.machines, reach::connector())?;
         let (seen, cluster, mut shown) = look(&access).await;
+        let is_left = |node: &&NodeSpec| {
+            let is_ready = cluster.live().and_then(|live| live.nodes.get(&node.name)).is_some_and(|node| node.ready);
+            is_ready && !seen.observations.contains_key(&node.name)
+        };
+        let workers = access.look_at(seen.spec.workers().filter(is_left), &[boot::read()]).await;
+        reboots::add(&mut shown, seen.observations.iter().chain(&workers));
+        shown.warnings.extend(reboots::unknown(&workers));
         if self.test
             && let Cluster::Live(live) = &cluster
         {
@@ -90,7 +100,8 @@ impl Status {
             (output.format() == Format::Human && stdout().is_terminal() && !console::is_dumb()).then(Screen::default);
         let mut last = String::new();
         loop {
-            let (seen, _, shown) = look(&access).await;
+            let (seen, _, mut shown) = look(&access).await;
+            reboots::add(&mut shown, seen.observations.iter());
             let text = match output.format() {
                 Format::Human => ui::problems_first(&shown, output.paint()),
                 Format::Json => {
@@ -136,7 +147,7 @@ fn now() -> String {
 /// Observes the cluster once.
 async fn look(access: &Access) -> (ControlPlanes, Cluster, Shown) {
     let scheduled = access.spec.backup.schedule.is_some();
-    let mut reads = vec![certificates::read()];
+    let mut reads = vec![certificates::read(), boot::read()];
     reads.extend(scheduled.then(backup::kept_read));
     let seen = access.look(&reads).await;
     let cluster = seen.cluster().await;
@@ -173,6 +184,7 @@ async fn probe(seen: &ControlPlanes, live: &Live) -> Condition {
         nodes: Vec::new(),
         admin_conf: seen.admin_conf.clone().unwrap_or_default(),
         identity: live.identity.clone(),
+        excused: Default::default(),
         s3_key: None,
         images: Default::default(),
         cri_dockerd: None,
@@ -230,7 +242,7 @@ fn shown(seen: &ControlPlanes, cluster: &Cluster) -> Shown {
         version: (!live.version.is_empty()).then(|| live.version.clone()),
         nodes,
         conditions: all,
-        warnings: expiry::notices(&settled, &seen.observations),
+        warnings: [expiry::notices(&settled, &seen.observations), live.faults.notices()].concat(),
     }
 }
 
@@ -270,6 +282,7 @@ fn node(seen: &ControlPlanes, cluster: &Cluster, live: &Live, name: &NodeName) -
         kubelet: there.map(|node| node.kubelet.clone()),
         static_pods: (control_plane && there.is_some())
             .then(|| (pods().filter(|(_, pod)| pod.ready).count(), pods().count())),
+        needs_reboot: None,
         etcd: seen.facts(name).and_then(|facts| facts.kubernetes.etcd.as_ref()).map(etcd),
     }
 }

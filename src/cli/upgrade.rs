@@ -2,11 +2,10 @@
 
 use clap::Args;
 
-use super::{Machines, Output, changing::Changing, drain::DrainOptions, open};
+use super::{Machines, Output, changing::Changing, drain::RollOptions, open};
 use crate::{
     engine::{Failure, Session, workflows::upgrade},
     error::ExitStatus,
-    model::rolling::{MaxUnavailable, RollTerms},
     plan::upgrade::Target,
 };
 
@@ -27,17 +26,8 @@ pub struct Upgrade {
     #[arg(long, value_name = "VERSION")]
     to: Option<Target>,
 
-    /// How many workers to upgrade at the same time: a number, or a share such as 25%. One worker of each zone stays in service
-    /// if the zone has several
-    #[arg(long, value_name = "WORKERS", default_value = "1")]
-    max_unavailable: MaxUnavailable,
-
-    /// How many workers may fail without stopping the upgrade
-    #[arg(long, value_name = "WORKERS", default_value_t = 0)]
-    max_failed: usize,
-
     #[command(flatten)]
-    drain: DrainOptions,
+    roll: RollOptions,
 
     /// Run only if the plan has this digest, as shown by --plan
     #[arg(long, value_name = "DIGEST", value_parser = super::changing::digest, help_heading = "Run options")]
@@ -52,11 +42,7 @@ impl Upgrade {
         let spec = self.machines.inventory.spec()?;
         let means = open::means(&spec, &self.machines)?;
         let session = Session { expect: self.expect.as_deref(), ..self.changing.session(&self.machines, output) };
-        let terms = RollTerms {
-            drain: self.drain.policy(spec.drain),
-            max_unavailable: self.max_unavailable,
-            max_failed: self.max_failed,
-        };
+        let terms = self.roll.terms(&spec);
         upgrade::Upgrade { to: self.to.clone(), terms }.run(&session, &means, &spec).await
     }
 }

@@ -21,6 +21,7 @@ use crate::{
         name::NodeName,
         node::NodeSpec,
         observe::Observation,
+        op::{ClusterOp, Work},
         plan::{Extent, Notice, Owner, Plan, RefusalCause},
     },
     node::etcd_takeover,
@@ -160,6 +161,9 @@ impl<'a> Change<'a> {
     async fn look(&self, workflow: &mut impl Workflow, open: Connections, keep: Keep) -> Result<Planned, Failure> {
         let survey = self.desired.observe(open, keep).await;
         let mut plan = workflow.plan(self, &survey).await?;
+        if let Some(live) = survey.cluster.live().filter(|_| waits_for_nodes(&plan)) {
+            plan.notices.extend(live.faults.notices());
+        }
         let rules = workflow.rules();
         // A cluster that is being deleted doesn't have to match the inventory.
         if rules.quorum == Quorum::Majority {
@@ -282,6 +286,13 @@ impl<'a> Change<'a> {
 /// The status of a run that leaves this plan, which has no changes.
 fn done(plan: &Plan) -> ExitStatus {
     if plan.extent == Extent::Postpones { ExitStatus::Partial } else { ExitStatus::Done }
+}
+
+/// Whether the plan checks nodes after their change, which the faults of others could be mistaken for.
+fn waits_for_nodes(plan: &Plan) -> bool {
+    plan.items()
+        .flat_map(|(_, item)| item.verdict.ops())
+        .any(|op| matches!(op.work, Work::Cluster(ClusterOp::Settle(_))))
 }
 
 /// Whether a batch of an interrupted run is still running on any node.

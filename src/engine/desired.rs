@@ -5,12 +5,15 @@ use std::{cell::RefCell, collections::BTreeMap, path::Path, rc::Rc, sync::Arc};
 use super::{Backend, Connections, Keep, MayChange, Survey};
 use crate::{
     api::{KubeError, Link, Route},
+    error::Error,
     model::{
         ca::CaDigest,
         cluster::ClusterSpec,
         drain::{NodePod, NodeVolume},
+        live::{Cluster, Live},
         name::NodeName,
         node::NodeSpec,
+        observe::Read,
         plan::Plan,
         rolling::Rolling,
         ssh::SshTarget,
@@ -50,6 +53,7 @@ impl Means {
             targets: spec.nodes.iter().map(|node| (node.name.clone(), self.reach.target(node))).collect(),
             steps,
             cluster_steps: plan::expand::cluster_steps(&self.playbook, &spec),
+            reads: BTreeMap::new(),
             scope: Scope::All,
             leaving: None,
             spec,
@@ -67,6 +71,8 @@ pub struct Desired {
     pub targets: BTreeMap<NodeName, SshTarget>,
     pub steps: BTreeMap<NodeName, Vec<Step>>,
     pub cluster_steps: Vec<Step>,
+    /// What a command reads on some nodes, in addition to what their steps need.
+    pub reads: BTreeMap<NodeName, Vec<Read>>,
     pub scope: Scope,
     /// The node that is being removed. Its API server is asked last.
     pub leaving: Option<NodeName>,
@@ -84,6 +90,31 @@ impl Desired {
     /// A request to the API failed.
     pub async fn rolling(&self, survey: &Survey) -> Result<Rolling, KubeError> {
         self.backend.rolling(self, survey).await
+    }
+
+    /// The running cluster, for a rolling change that can't be planned without it. `attempted` is what the command does.
+    ///
+    /// # Errors
+    /// There is none, or it doesn't answer.
+    pub async fn running<'s>(&self, survey: &'s Survey, attempted: &str) -> Result<(&'s Live, Rolling), Error> {
+        let (cause, hint) = match &survey.cluster {
+            Cluster::Live(live) => {
+                let rolling = self.rolling(survey).await;
+                return Ok((live, rolling.map_err(|why| Error::new("read the cluster's state").cause(why))?));
+            }
+            Cluster::Absent => (
+                "no control plane of the inventory is part of a cluster".to_owned(),
+                "create one with `kbootstrap up`; it gets the inventory's version",
+            ),
+            Cluster::HalfFormed { node, reason } => {
+                (format!("the cluster is incomplete: {node}: {reason}"), "finish that first: kbootstrap up")
+            }
+            Cluster::Unknown { reason } => (
+                format!("the cluster's state is unknown: {reason}"),
+                "start the control planes, or wait until they have booted; `kbootstrap status` shows them",
+            ),
+        };
+        Err(Error::new(attempted).cause(cause).hint(hint))
     }
 
     /// The pods on a node that leaves.

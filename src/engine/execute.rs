@@ -15,7 +15,14 @@ use crate::{
     },
     error::Error,
     exec::{Holder, Link, Locks, wait_for_batches},
-    model::{event::Event, live::Cluster, name::NodeName, observe::Observation, plan::Plan},
+    model::{
+        event::Event,
+        live::Cluster,
+        name::NodeName,
+        observe::Observation,
+        op::{Op, Work},
+        plan::{Owner, Plan},
+    },
     plan,
 };
 
@@ -38,10 +45,10 @@ pub async fn wait_for_found(survey: &Survey, operator: &dyn Operator) -> Result<
 /// Open connections to nodes, which can be reused after a run.
 pub type Connections = BTreeMap<NodeName, Arc<dyn crate::transport::Effect>>;
 
-/// Runs the plan, and returns the connections for the last observation.
+/// Runs the plan, and returns the connections for the last observation: those that no reboot has ended.
 pub async fn execute(
     desired: &Desired,
-    survey: Survey,
+    mut survey: Survey,
     plan: Plan,
     holder: &Holder,
     locks: Arc<Locks>,
@@ -68,6 +75,11 @@ pub async fn execute(
         })
         .collect();
     let actions = desired.backend.ops(desired, setup(desired, &survey, links.clone()));
+    for (owner, item) in plan.items() {
+        if let (Owner::Node(node), [Op { work: Work::Reboot { .. }, .. }]) = (owner, item.verdict.ops()) {
+            survey.connections.remove(node);
+        }
+    }
     let run = Run { id: holder.run.clone(), plan, locks, links, actions, events, stop };
     let report = run.execute().await;
     // Dropping the run closes the queue. Then the remaining events are shown and written.
@@ -99,6 +111,7 @@ fn setup(desired: &Desired, survey: &Survey, fleet: Fleet) -> Setup {
         nodes: desired.spec.nodes.clone(),
         admin_conf: survey.admin_conf.clone().filter(|_| lives),
         identity: plan::identity(&input),
+        excused: survey.cluster.live().map(|live| live.faults.excused(&live.nodes)).unwrap_or_default(),
         s3_key: desired.spec.backup.s3.as_ref().map(|s3| s3.credentials.clone()),
         images: desired.spec.images.clone(),
         cri_dockerd: desired.spec.runtime.cri_dockerd_file().cloned(),

@@ -23,7 +23,7 @@ use crate::{
         observe::{Observation, Read},
         rolling::Rolling,
     },
-    node, plan,
+    node, plan, render,
 };
 
 /// Which new connections stay open after an observation.
@@ -49,6 +49,9 @@ pub struct Survey {
 
 /// How long to retry requests to the API.
 const PATIENCE: Duration = Duration::from_secs(30);
+
+/// The time limit of an observation with [`Desired::reads`], which may download package lists.
+const SLOW_READS: Duration = Duration::from_secs(600);
 
 /// With more nodes, connections are closed after the observation, because each costs memory on this machine and a process on
 /// the node.
@@ -114,7 +117,8 @@ impl Desired {
 
     pub(super) async fn ask_rolling(&self, survey: &Survey) -> Result<Rolling, KubeError> {
         let Some(conf) = &survey.admin_conf else { return Err(KubeError::Unreachable { tried: Vec::new() }) };
-        ask_patiently(Arc::new(self.link()), conf, async |client| api::rolling(&client).await).await
+        let image = render::images::health_check(&self.spec).to_string();
+        ask_patiently(Arc::new(self.link()), conf, async |client| api::rolling(&client, &image).await).await
     }
 
     pub(super) async fn ask_pods(&self, survey: &Survey, leaving: &NodeName) -> Result<Vec<NodePod>, KubeError> {
@@ -153,12 +157,17 @@ impl Desired {
         for node in nodes {
             let own = self.steps[&node.name].iter().flat_map(node::reads);
             let reads: BTreeSet<Read> = own.chain(node::upgrade::reads()).collect();
-            let ask = Ask::new(&reads);
+            let ask = match self.reads.get(&node.name) {
+                Some(more) => Ask::new(reads.iter().chain(more)).within(SLOW_READS),
+                None => Ask::new(&reads),
+            };
             let ask = if node.is_control_plane() { ask.with_admin_conf() } else { ask };
             match open.remove(&node.name) {
                 Some(connection) => looks.push(async move {
                     let Looked { observation, secrets, remedy } = gather::look(connection.as_ref(), &ask).await;
-                    (node.name.clone(), Gathered { observation, secrets, remedy, connection: Some(connection) })
+                    // It may be lost, as after a reboot. Then the next observation opens a new one.
+                    let connection = matches!(observation, Observation::Seen(_)).then_some(connection);
+                    (node.name.clone(), Gathered { observation, secrets, remedy, connection })
                 }),
                 None => targets.push(gather::Target {
                     name: node.name.clone(),

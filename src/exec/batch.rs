@@ -63,7 +63,7 @@ impl Batch {
             .iter()
             .map(|op| match &op.work {
                 Work::Node { script, .. } => (script.clone(), op.timeout_s),
-                Work::Cluster(_) => panic!("{} is not a node op", op.kind),
+                Work::Reboot { .. } | Work::Cluster(_) => panic!("{} is not a node op", op.kind),
             })
             .collect();
         let nonce = format!("{:032x}", rand::random::<u128>());

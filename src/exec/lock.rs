@@ -160,6 +160,15 @@ impl NodeLock {
         Ok(())
     }
 
+    /// Takes the lock again after a reboot, which has reset its number.
+    ///
+    /// # Errors
+    /// As [`regain`](Self::regain).
+    pub async fn after_reboot(&mut self, link: &Link) -> Result<(), LockError> {
+        self.turn = 0;
+        self.regain(link).await
+    }
+
     /// Takes it again over this connection.
     async fn again(&self, connection: Result<Arc<dyn Effect>, TransportError>) -> Result<Self, LockError> {
         let connection = connection.map_err(LockError::Transport)?;

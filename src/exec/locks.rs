@@ -56,6 +56,15 @@ impl Locks {
         lock.lock().await.regain(link).await
     }
 
+    /// Takes a node's lock again after the run has rebooted it.
+    ///
+    /// # Errors
+    /// Another run had it since the boot, or the node is unreachable.
+    pub async fn after_reboot(&self, node: &NodeName, link: &Link) -> Result<(), LockError> {
+        let Some(lock) = self.held.get(node) else { return Ok(()) };
+        lock.lock().await.after_reboot(link).await
+    }
+
     /// Makes sure that the run holds a majority of the voters' locks before a change to the cluster.
     ///
     /// # Errors

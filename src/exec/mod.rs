@@ -11,6 +11,7 @@ mod frame;
 mod link;
 mod lock;
 mod locks;
+mod reboot;
 mod wait;
 
 pub use batch::{Batch, BatchError, BatchEvent, OpFailure};
@@ -18,6 +19,7 @@ pub use files::{LateFile, NOT_LOCKED};
 pub use link::Link;
 pub use lock::{Holder, LockError, NodeLock};
 pub use locks::Locks;
+pub use reboot::{RebootError, reboot};
 pub use wait::wait_for_batches;
 
 /// Where runs keep their files on a node: in memory, readable by root only, and gone after a reboot.

@@ -8,6 +8,7 @@
 //! [`error::FactError`], and then the whole observation of the node is unknown.
 
 pub mod backups;
+pub mod boot;
 pub mod clock;
 pub mod commands;
 pub mod control_plane;
@@ -32,3 +33,4 @@ pub mod section;
 pub mod sysctls;
 pub mod texts;
 pub mod units;
+pub mod updates;

@@ -1,6 +1,6 @@
 //! What to ask one node: always the facts, plus these reads.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::Duration};
 
 use crate::{facts::files, model::observe::Read};
 
@@ -16,6 +16,8 @@ pub struct Ask {
     /// Id and script. For each id, only the first script runs.
     pub(super) commands: Vec<(String, String)>,
     pub(super) admin_conf: bool,
+    /// A time limit in place of the usual one.
+    pub(super) timeout: Option<Duration>,
 }
 
 impl Ask {
@@ -37,6 +39,11 @@ impl Ask {
     pub fn with_admin_conf(mut self) -> Self {
         self.admin_conf = true;
         self
+    }
+
+    /// For reads that take longer than the usual half minute.
+    pub fn within(self, timeout: Duration) -> Self {
+        Self { timeout: Some(timeout), ..self }
     }
 
     fn add(&mut self, read: &Read) {

@@ -37,10 +37,11 @@ pub async fn look(node: &dyn Observe, ask: &Ask) -> Looked {
     let mut until = None;
     loop {
         let asked = SystemTime::now();
-        let output = match node.observe(&script, LIMITS).await {
-            Ok(output) => output,
-            Err(error) => return Looked::unreached(&error),
-        };
+        let output =
+            match node.observe(&script, Limits { timeout: ask.timeout.unwrap_or(LIMITS.timeout), ..LIMITS }).await {
+                Ok(output) => output,
+                Err(error) => return Looked::unreached(&error),
+            };
         let (answered, now) = (SystemTime::now(), Instant::now());
         match understand(output, &nonce, ask) {
             Ok((mut seen, secrets, reading)) => {

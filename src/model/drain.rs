@@ -107,8 +107,8 @@ pub enum Fate {
     Loses(Vec<Loss>),
 }
 
-/// Prefix of the namespaces for the health check's pods. Each is deleted with everything in it.
-pub const HEALTH_CHECK_NAMESPACE: &str = "kbootstrap-health-check-";
+/// The namespace of the health check's pods. Earlier releases had one for each check, with this prefix.
+pub const HEALTH_CHECK_NAMESPACE: &str = "kbootstrap-health-check";
 
 impl NodePod {
     /// What a drain does with this pod, if its node `returns` afterwards or leaves the cluster.
@@ -120,7 +120,7 @@ impl NodePod {
             Some("DaemonSet") => Fate::Stays,
             // Pods that have ended don't need the node any more.
             _ if self.ended => Fate::Leaves,
-            // Pods of our own health check, whose namespace is being deleted.
+            // Left by an interrupted health check.
             _ if self.namespace.starts_with(HEALTH_CHECK_NAMESPACE) => Fate::Leaves,
             _ if self.namespace.starts_with(super::former::HEALTH_CHECK_NAMESPACE) => Fate::Leaves,
             None => {

@@ -6,7 +6,9 @@ use std::fmt;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{facts::ClusterIdentity, manifest::LiveSets, name::NodeName, op::NodeTaint, runtime::RuntimeKind};
+use super::{
+    facts::ClusterIdentity, faults::Faults, manifest::LiveSets, name::NodeName, op::NodeTaint, runtime::RuntimeKind,
+};
 
 /// Annotation of a node: the keys of the labels that kbootstrap set, separated by commas.
 pub const OWNED_LABELS: &str = "kbootstrap/labels";
@@ -77,6 +79,8 @@ pub struct Live {
     /// The nodes that still need test pods: they are new, or their last health check didn't succeed.
     #[serde(skip)]
     pub untested: BTreeSet<NodeName>,
+    #[serde(skip)]
+    pub faults: Faults,
 }
 
 impl Live {
@@ -195,6 +199,9 @@ pub struct LiveNode {
     /// The container runtime that its kubelet reports, if kbootstrap knows it.
     pub runtime: Option<RuntimeKind>,
     pub machine_id: String,
+    /// The boot of the machine that its kubelet last reported from.
+    #[serde(skip)]
+    pub boot_id: String,
     pub internal_ips: Vec<String>,
     pub labels: BTreeMap<String, String>,
     pub taints: Vec<NodeTaint>,
@@ -211,6 +218,11 @@ impl LiveNode {
     /// Whether kubeadm labelled it as a control plane.
     pub fn is_control_plane(&self) -> bool {
         self.labels.contains_key("node-role.kubernetes.io/control-plane")
+    }
+
+    /// Whether an interrupted run cordoned it, and nobody has uncordoned it since.
+    pub fn is_left_cordoned(&self) -> bool {
+        self.cordoned && self.unschedulable
     }
 
     /// Whether system pods that tolerate the control plane taint, such as CoreDNS, get scheduled here.

@@ -12,6 +12,7 @@ pub mod encryption;
 pub mod etcd;
 pub mod event;
 pub mod facts;
+pub mod faults;
 pub mod format;
 pub mod former;
 pub mod hex;

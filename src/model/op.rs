@@ -5,7 +5,12 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use super::{
-    drain::DrainPolicy, facts::ClusterIdentity, hex::hex, manifest::SetChange, name::NodeName, rolling::Settle,
+    drain::DrainPolicy,
+    facts::ClusterIdentity,
+    hex::hex,
+    manifest::SetChange,
+    name::NodeName,
+    rolling::{Boots, Settle},
     rotation::Workload,
 };
 
@@ -68,6 +73,9 @@ pub enum Work {
     /// A shell script that runs as root in the node's batch (with `set -eu` and standard input from `/dev/null`). Late inputs
     /// are files of mode 0600 in `$KB_IN`, with the names listed at [`Late`].
     Node { script: String, inputs: Vec<Late> },
+    /// A shell script that may start a reboot, and then prints `rebooting` as its last line. The run waits until the machine
+    /// has another boot id than `boot`, and takes its lock again.
+    Reboot { script: String, boot: String },
     /// A call to the Kubernetes API from the operator's machine.
     Cluster(ClusterOp),
 }
@@ -177,6 +185,8 @@ pub enum ClusterOp {
     AdoptIdentity(ClusterIdentity),
     /// Removes the record of [`Trust`](Self::Trust).
     ForgetRotation,
+    /// Records the nodes of a `reboot` in the cluster. Without any, removes the record.
+    RecordBoots(Boots),
     /// Waits until a node is healthy again after a change.
     Settle(Settle),
 }
@@ -225,7 +235,7 @@ impl Op {
     pub fn inputs(&self) -> &[Late] {
         match &self.work {
             Work::Node { inputs, .. } => inputs,
-            Work::Cluster(_) => &[],
+            Work::Reboot { .. } | Work::Cluster(_) => &[],
         }
     }
 
@@ -243,6 +253,10 @@ impl Op {
                 part("node");
                 part(script);
                 part(&format!("{inputs:?}"));
+            }
+            Work::Reboot { script, .. } => {
+                part("reboot");
+                part(script);
             }
             Work::Cluster(call) => {
                 part("cluster");

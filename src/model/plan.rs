@@ -188,6 +188,8 @@ pub enum Gate {
     /// All nodes have what can be prepared in advance: package sources, images, backups. Several items open this gate, and it
     /// opens when all of them are done.
     Prepared,
+    /// The cluster has a record of the nodes that will reboot.
+    Recorded,
     /// This control plane's API server, controllers and etcd are changed and healthy, so the next control plane may start.
     Served(NodeName),
     /// The rolling change is done on this control plane, so the next node may start.
@@ -221,6 +223,7 @@ impl fmt::Display for Gate {
             Gate::NodesSettled => f.write_str("all nodes"),
             Gate::Downloaded(_) => f.write_str("downloads on other nodes"),
             Gate::Prepared => f.write_str("images, packages and backups on all nodes"),
+            Gate::Recorded => f.write_str("the record of this reboot"),
             Gate::Served(node) => write!(f, "the API server on {node}"),
             Gate::Turn(node) | Gate::Rolled(node) => write!(f, "{node} to finish"),
             Gate::Batch(batch) => write!(f, "workers of batch {}", batch + 1),

@@ -1,6 +1,9 @@
 //! What a rolling change needs to know about the cluster, and the conditions that it must meet.
 
-use std::str::FromStr;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    str::FromStr,
+};
 
 use serde::Serialize;
 
@@ -18,8 +21,26 @@ pub struct Rolling {
     pub budgets: Vec<Budget>,
     /// Pods that would lose something if evicted, with their nodes.
     pub losing: Vec<(NodeName, NodePod)>,
+    pub dead_webhooks: Vec<DeadWebhook>,
+    /// The nodes of an unfinished `reboot`.
+    pub boots: Boots,
     /// API versions that clients have used since the API server that answered started, and that a later minor version removes.
     pub deprecated: Vec<DeprecatedApi>,
+}
+
+/// The boot id that each node had when a `reboot` began.
+pub type Boots = BTreeMap<NodeName, String>;
+
+/// A namespace in which no pod can be created, because an admission webhook doesn't answer.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct DeadWebhook {
+    pub namespace: String,
+    /// Whether it's the namespace of the control planes' static pods.
+    pub is_system: bool,
+    /// From the API server, with the webhook's name.
+    pub message: String,
+    /// The nodes with pods of that namespace that a drain evicts.
+    pub nodes: BTreeSet<NodeName>,
 }
 
 /// A PodDisruptionBudget in its current state.
@@ -60,6 +81,8 @@ pub struct Settle {
     pub checks: u32,
     /// What may report that a static pod is healthy.
     pub source: HealthSource,
+    /// Whether the machine may just have booted.
+    pub rebooted: bool,
 }
 
 /// What may report that a static pod is healthy. The kubelet probes it for the first time ten to twenty seconds after its

@@ -26,15 +26,18 @@ pub mod kubelet_certificate;
 mod labels;
 pub mod leave;
 mod mirrors;
+pub mod patch;
 mod pki;
 mod policies;
 mod promote;
+pub mod reboot;
 pub mod renew;
 pub mod restore;
 pub mod rotate;
 mod schedule;
 mod shared;
 pub mod static_pods;
+pub mod strays;
 pub mod upgrade;
 
 pub use etcd_member::LEAVE as ETCD_LEAVE;

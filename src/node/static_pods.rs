@@ -4,7 +4,7 @@
 
 mod manifest;
 
-use super::{etcd_guard, etcd_repair, policies};
+use super::{etcd_guard, etcd_repair, policies, strays};
 use crate::{
     model::{
         etcd::EtcdLayout,
@@ -38,7 +38,7 @@ pub fn reads() -> Vec<Read> {
         let last_good = Read::File { path: last_good(component), content: ContentRead::Never };
         [Read::File { path: component.manifest(), content: ContentRead::Always }, last_good]
     };
-    Component::ALL.into_iter().flat_map(files).chain([policies::read()]).collect()
+    Component::ALL.into_iter().flat_map(files).chain([policies::read(), strays::read()]).collect()
 }
 
 pub fn judge(context: &Context<'_>) -> Verdict {
@@ -85,6 +85,9 @@ pub fn judge_only(context: &Context<'_>, components: &[Component]) -> Verdict {
     }
     if ops.is_empty() {
         return Verdict::Satisfied;
+    }
+    if let Some(refusal) = strays::refusal(context).filter(|_| !restarts.is_empty()) {
+        return Verdict::Refused(refusal);
     }
     let disrupts = (!restarts.is_empty()).then(|| format!("{} restarts on a control plane", restarts.join(", ")));
     Verdict::Change(Change { diff, ops, disrupts })

@@ -23,7 +23,7 @@ pub const CHECKS: u32 = 3;
 /// Time limit for a node to become healthy again: static pods, their leases and the network's pods.
 const SETTLE_S: u32 = 300;
 /// Time limit for updating every proxy.
-const DIVERT_S: u32 = 120;
+pub const DIVERT_S: u32 = 120;
 const LEADER_S: u32 = 60;
 
 /// A node, and the steps before and after its change.
@@ -132,11 +132,18 @@ pub fn settle_upgraded(
     settle_op(Settle { servers, kubelet, ..conditions(spec, name, CHECKS, HealthSource::Any) })
 }
 
+/// Waits until a node is healthy that may just have booted.
+pub fn settle_rebooted(spec: &ClusterSpec, name: &NodeName) -> Op {
+    // All its pods start again, and the kubelet delays those that fail until the API or the network is back.
+    let op = settle_op(Settle { rebooted: true, ..conditions(spec, name, CHECKS, HealthSource::Any) });
+    Op { timeout_s: 2 * SETTLE_S, ..op }
+}
+
 fn conditions(spec: &ClusterSpec, name: &NodeName, checks: u32, source: HealthSource) -> Settle {
     let node = spec.node(name);
     let control_plane = node.is_some_and(NodeSpec::is_control_plane);
     let members = node.filter(|node| spec.is_member(node)).map(|_| spec.voters());
-    Settle { node: name.clone(), kubelet: None, control_plane, servers: None, members, checks, source }
+    Settle { node: name.clone(), kubelet: None, control_plane, servers: None, members, checks, source, rebooted: false }
 }
 
 fn settle_op(settle: Settle) -> Op {

@@ -4,7 +4,10 @@ mod gates;
 
 use std::{borrow::Cow, collections::BTreeMap};
 
-use super::{basis::Basis, encryption, expiry, firewall, layout, signing_keys};
+use super::{
+    basis::{Basis, control_planes},
+    encryption, expiry, firewall, layout, signing_keys,
+};
 use crate::{
     cluster,
     model::{
@@ -58,6 +61,8 @@ pub fn build(input: &Input) -> Plan {
     plan.notices.extend(signing_keys::notices(input, &chains));
     plan.chains = chains;
     plan.notices.extend(encryption::notice(input, &basis.facts));
+    let copies = control_planes(input).filter_map(|(node, seen)| node::strays::notice(&basis.context(node, seen)));
+    plan.notices.extend(copies);
     postpone(&mut plan, input, &basis);
     gates::set(&mut plan, input, &basis.leader);
     plan

@@ -27,6 +27,7 @@ pub mod security;
 pub mod snapshot;
 pub mod static_pods;
 pub mod taints;
+pub mod test_pod;
 pub mod yaml;
 
 mod authentication;

@@ -53,6 +53,8 @@ pub struct NodeStatus {
     /// How many static pods are ready, and how many there are; `None` on workers.
     pub static_pods: Option<(usize, usize)>,
     pub etcd: Option<EtcdStatus>,
+    /// `None` if the machine didn't tell.
+    pub needs_reboot: Option<bool>,
 }
 
 /// An etcd member, as it reports itself.

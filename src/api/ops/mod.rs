@@ -43,8 +43,9 @@ pub use error::ActionError;
 pub use late::LateContent;
 pub use waiting::Tell;
 
-use crate::api::{AdminConf, KubeError, Link, Route};
+use crate::api::{AdminConf, KubeError, Link, Route, boots};
 use crate::model::facts::ClusterIdentity;
+use crate::model::faults::Excused;
 use crate::model::mirror::ImagesSpec;
 use crate::model::name::{ClusterName, NodeName};
 use crate::model::node::NodeSpec;
@@ -73,6 +74,8 @@ pub struct Setup {
     pub admin_conf: Option<AdminConf>,
     /// The identity from the API or the nodes.
     pub identity: Option<ClusterIdentity>,
+    /// The DaemonSets that were broken before the run.
+    pub excused: Excused,
     /// The operator's file with the secret key of the S3 account for backups.
     pub s3_key: Option<PathBuf>,
     /// The mirrors, with the operator's file with their logins.
@@ -179,7 +182,11 @@ impl Actions {
             }
             ClusterOp::AdoptIdentity(identity) => identity::write(&self.session, identity).await,
             ClusterOp::ForgetRotation => rotation::forget(&self.session).await,
-            ClusterOp::Settle(wanted) => settle::settle(&self.session, &self.setup.fleet, wanted, until, waiting).await,
+            ClusterOp::RecordBoots(nodes) => {
+                let written = self.session.call(|client| boots::write(client, nodes)).await;
+                written.map(|()| Vec::new()).map_err(ActionError::of("record the nodes of the reboot"))
+            }
+            ClusterOp::Settle(wanted) => settle::settle(&self.session, &self.setup, wanted, until, waiting).await,
         }
     }
 }

@@ -7,7 +7,7 @@ use ::kube::api::{Api, DeleteParams, DynamicObject, ListParams, Patch, PatchPara
 use ::kube::runtime::{WatchStreamExt, watcher};
 use futures::StreamExt;
 use futures::future::try_join_all;
-use k8s_openapi::api::core::v1::Namespace;
+use k8s_openapi::api::core::v1::{Namespace, Service};
 use rand::Rng;
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
@@ -20,8 +20,9 @@ use crate::model::drain::HEALTH_CHECK_NAMESPACE;
 use crate::model::former;
 use crate::model::live::ObjectRef;
 use crate::model::name::NodeName;
+use crate::render::test_pod;
 
-/// Label of the probes' namespaces, to find those that an interrupted run left behind.
+/// The label of a probe's pods and Service, with its id. Earlier releases put it on their namespaces.
 const MARK: &str = "kbootstrap/health-check";
 /// How many nodes get a pod. More would load a large cluster without telling much more.
 const MOST: usize = 16;
@@ -32,8 +33,8 @@ const PORT: u16 = 8080;
 /// Runs the probe on these nodes and always removes its pods.
 pub(super) async fn probe(session: &Session, nodes: &[NodeName], image: &str) -> Condition {
     let nodes = spread(nodes);
-    let namespace = format!("{HEALTH_CHECK_NAMESPACE}{:05x}", rand::rng().random_range(0..1_u32 << 20));
-    let missing = match session.call(|client| ask(client, &namespace, &nodes, image)).await {
+    let id = format!("{:05x}", rand::rng().random_range(0..1_u32 << 20));
+    let missing = match session.call(|client| ask(client, &id, &nodes, image)).await {
         Ok(missing) => missing,
         Err(error) => vec![error.to_string()],
     };
@@ -49,43 +50,44 @@ fn spread(nodes: &[NodeName]) -> Vec<&NodeName> {
 }
 
 /// Starts the pods and returns what they couldn't reach.
-async fn ask(client: Client, namespace: &str, nodes: &[&NodeName], image: &str) -> Result<Vec<String>, KubeError> {
+async fn ask(client: Client, id: &str, nodes: &[&NodeName], image: &str) -> Result<Vec<String>, KubeError> {
     // One at a time: each needs the one before. The pods get their own service account, because the namespace's default
     // one is created a moment later.
-    for object in [namespace_object(namespace), account(namespace)] {
+    for object in [namespace(), account()] {
         apply(&client, object).await?;
     }
-    let service = apply(&client, service(namespace)).await?;
+    let service = apply(&client, service(id)).await?;
     let address = service.data.pointer("/spec/clusterIP").and_then(Value::as_str).unwrap_or_default();
     let Some(last) = nodes.last() else { return Ok(Vec::new()) };
-    let server = pod(namespace, "server", last, image, &json!({"role": "server"}), &[("server", serve())]);
+    let server = pod(id, "server", last, image, &[("server", serve())]);
     let clients = nodes.iter().map(|node| {
         let asks = [
             ("dns", connect("kubernetes.default.svc:443")),
             ("pods", connect(&format!("{}:{PORT}", bracketed(address)))),
         ];
-        pod(namespace, &format!("from-{node}"), node, image, &json!({"role": "client"}), &asks)
+        pod(id, "client", node, image, &asks)
     });
     // Otherwise, clients on fast machines would give up before the server has started on a slow one.
     apply(&client, server).await?;
-    let missing = wait(&client, namespace, 1).await;
+    let missing = wait(&client, id, 1).await;
     if !missing.is_empty() {
         return Ok(missing);
     }
     try_join_all(clients.map(|object| apply(&client, object))).await?;
-    Ok(wait(&client, namespace, 1 + nodes.len()).await)
+    Ok(wait(&client, id, 1 + nodes.len()).await)
 }
 
 /// Waits until this many pods are done, and returns their failures. The server is done when it runs.
-async fn wait(client: &Client, namespace: &str, count: usize) -> Vec<String> {
+async fn wait(client: &Client, id: &str, count: usize) -> Vec<String> {
     let until = Instant::now() + LIMIT;
     let is_done = |pod: &&Pod| match pod.label("role") {
         Some("client") => matches!(pod.phase(), "Succeeded" | "Failed"),
         _ => pod.phase() == "Running",
     };
-    let api: Api<Pod> = Api::namespaced(client.clone(), namespace);
+    let api: Api<Pod> = Api::namespaced(client.clone(), HEALTH_CHECK_NAMESPACE);
+    let own = watcher::Config::default().labels(&format!("{MARK}={id}"));
     let mut pods = std::collections::BTreeMap::new();
-    let mut events = watcher(api, watcher::Config::default()).default_backoff().applied_objects().boxed();
+    let mut events = watcher(api, own).default_backoff().applied_objects().boxed();
     while pods.values().filter(is_done).count() < count {
         match timeout_at(until, events.next()).await {
             Ok(Some(Ok(pod))) => drop(pods.insert(pod.name(), pod)),
@@ -116,10 +118,16 @@ fn failures(pod: &Pod) -> Vec<String> {
         .collect()
 }
 
-/// Deletes all probe namespaces with everything in them. The API server finishes this in the background.
+/// Deletes the pods and Services of all probes. The namespace stays, so that policies can name it, and because none can be
+/// deleted while an aggregated API is down.
 async fn remove(client: Client) -> Result<(), KubeError> {
-    let api: Api<Namespace> = Api::all(client);
     let failed = |error| KubeError::new("remove probe pods", error);
+    let (at_once, marked) = (DeleteParams::background(), ListParams::default().labels(MARK));
+    let pods: Api<Pod> = Api::namespaced(client.clone(), HEALTH_CHECK_NAMESPACE);
+    let services: Api<Service> = Api::namespaced(client.clone(), HEALTH_CHECK_NAMESPACE);
+    tokio::try_join!(pods.delete_collection(&at_once, &marked), services.delete_collection(&at_once, &marked))
+        .map_err(failed)?;
+    let api: Api<Namespace> = Api::all(client);
     let mut namespaces = Vec::new();
     for label in [MARK, former::HEALTH_CHECK_LABEL] {
         namespaces.extend(api.list_metadata(&ListParams::default().labels(label)).await.map_err(failed)?);
@@ -141,25 +149,27 @@ pub(super) async fn apply(client: &Client, object: Value) -> Result<DynamicObjec
     done.map_err(|error| KubeError::new(format!("create {name}"), error))
 }
 
-fn namespace_object(namespace: &str) -> Value {
-    json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace, "labels": {MARK: ""}}})
+fn namespace() -> Value {
+    json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": HEALTH_CHECK_NAMESPACE, "labels": test_pod::labels()}})
 }
 
-fn account(namespace: &str) -> Value {
+fn account() -> Value {
     json!({
         "apiVersion": "v1",
         "kind": "ServiceAccount",
-        "metadata": {"name": "health-check", "namespace": namespace},
+        "metadata": {"name": "health-check", "namespace": HEALTH_CHECK_NAMESPACE, "labels": test_pod::labels()},
         "automountServiceAccountToken": false,
     })
 }
 
-fn service(namespace: &str) -> Value {
+fn service(id: &str) -> Value {
+    let mut labels = test_pod::labels();
+    labels[MARK] = id.into();
     json!({
         "apiVersion": "v1",
         "kind": "Service",
-        "metadata": {"name": "server", "namespace": namespace},
-        "spec": {"selector": {"role": "server"}, "ports": [{"port": PORT, "protocol": "TCP"}]},
+        "metadata": {"name": format!("server-{id}"), "namespace": HEALTH_CHECK_NAMESPACE, "labels": labels},
+        "spec": {"selector": {MARK: id, "role": "server"}, "ports": [{"port": PORT, "protocol": "TCP"}]},
     })
 }
 
@@ -171,46 +181,15 @@ fn connect(to: &str) -> Value {
     json!(["/bin/sh", "-c", include_str!("probe.sh"), to])
 }
 
-/// A pod that tolerates every taint and passes the strictest pod security level.
-fn pod(
-    namespace: &str,
-    name: &str,
-    node: &NodeName,
-    image: &str,
-    labels: &Value,
-    containers: &[(&str, Value)],
-) -> Value {
-    let containers: Vec<Value> = containers
-        .iter()
-        .map(|(name, command)| {
-            json!({
-                "name": name,
-                "image": image,
-                "imagePullPolicy": "IfNotPresent",
-                "command": command,
-                "terminationMessagePolicy": "FallbackToLogsOnError",
-                "securityContext": {"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}},
-            })
-        })
-        .collect();
-    json!({
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {"name": name, "namespace": namespace, "labels": labels},
-        "spec": {
-            "nodeName": node,
-            "serviceAccountName": "health-check",
-            "restartPolicy": if name == "server" { "Always" } else { "Never" },
-            "terminationGracePeriodSeconds": 0,
-            "tolerations": [{"operator": "Exists"}],
-            "securityContext": {
-                "runAsNonRoot": true,
-                "runAsUser": 65534,
-                "seccompProfile": {"type": "RuntimeDefault"},
-            },
-            "containers": containers,
-        },
-    })
+fn pod(id: &str, role: &str, node: &NodeName, image: &str, containers: &[(&str, Value)]) -> Value {
+    let mut pod = test_pod::pod(HEALTH_CHECK_NAMESPACE, image, containers);
+    pod["metadata"]["name"] = format!("{role}-{node}-{id}").into();
+    pod["metadata"]["labels"][MARK] = id.into();
+    pod["metadata"]["labels"]["role"] = role.into();
+    pod["spec"]["nodeName"] = node.as_str().into();
+    pod["spec"]["serviceAccountName"] = "health-check".into();
+    pod["spec"]["restartPolicy"] = if role == "server" { "Always" } else { "Never" }.into();
+    pod
 }
 
 fn bracketed(address: &str) -> String {

@@ -10,7 +10,7 @@ use ::kube::api::{Api, ListParams};
 use tokio::time::{Instant, sleep};
 
 use super::{
-    ActionError,
+    ActionError, Setup,
     condition::{Condition, Expected, STATIC_PODS, etcd_condition},
     divert::Fleet,
     session::Session,
@@ -18,6 +18,7 @@ use super::{
 };
 use crate::api::partial::{Node, Pod};
 use crate::api::{KubeError, rolling};
+use crate::facts::boot::BOOT_ID;
 use crate::facts::control_plane;
 use crate::facts::section::Section;
 use crate::model::facts::Etcd;
@@ -25,7 +26,9 @@ use crate::model::live::{LiveNode, PodSeen};
 use crate::model::rolling::{HealthSource, Settle};
 use crate::model::version::KubeVersion;
 use crate::shell::wrap;
-use crate::transport::{Limits, Script};
+use crate::transport::{Limits, Output, Script};
+
+const DAEMON_PODS: &str = "daemon-pods";
 
 /// Time between two checks.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -33,14 +36,14 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// Waits until all conditions have held `wanted.checks` times in a row.
 pub(super) async fn settle(
     session: &Session,
-    fleet: &Fleet,
+    setup: &Setup,
     wanted: &Settle,
     until: Instant,
     mut waiting: Waiting<'_>,
 ) -> Result<Vec<String>, ActionError> {
     let mut held = 0;
     loop {
-        let all = look(session, fleet, wanted).await;
+        let all = look(session, setup, wanted).await;
         let missing: Vec<&Condition> = all.iter().filter(|condition| !condition.holds).collect();
         held = if missing.is_empty() { held + 1 } else { 0 };
         if held >= wanted.checks {
@@ -55,15 +58,33 @@ pub(super) async fn settle(
             let details = missing.iter().map(ToString::to_string);
             return Err(ActionError::new(format!("confirm that {} is healthy again", wanted.node), cause)
                 .details(details)
-                .hint("check the node, then run the same command again to continue"));
+                .hint(hint(wanted, &names)));
         }
         waiting.still(missing.iter().map(ToString::to_string));
         sleep(PAUSE).await;
     }
 }
 
-async fn look(session: &Session, fleet: &Fleet, wanted: &Settle) -> Vec<Condition> {
-    let (by_api, by_node) = tokio::join!(by_api(session, wanted), by_node(fleet, wanted));
+fn hint(wanted: &Settle, missing: &[&str]) -> String {
+    let again = "check the node, then run the same command again to continue";
+    match missing {
+        [DAEMON_PODS] => format!(
+            "{again}. To continue without these pods, uncordon the node first: kubectl uncordon {}",
+            wanted.node
+        ),
+        _ => again.to_owned(),
+    }
+}
+
+async fn look(session: &Session, setup: &Setup, wanted: &Settle) -> Vec<Condition> {
+    let fleet = &setup.fleet;
+    let (mut by_api, by_node, booted) =
+        tokio::join!(by_api(session, wanted), by_node(fleet, wanted), booted(fleet, wanted));
+    if let Ok(seen) = &mut by_api {
+        let is_excused = |set: String| setup.excused.contains(&(wanted.node.clone(), set));
+        seen.pods.retain(|pod| !pod.daemon_set().is_some_and(is_excused));
+    }
+    let reported = booted.zip(by_api.as_ref().ok()).map(|(booted, seen)| reported_condition(booted, seen));
     let well = match (&by_node, wanted.source) {
         (Ok(answers), HealthSource::Any) => answers.well(wanted),
         _ => Vec::new(),
@@ -76,6 +97,7 @@ async fn look(session: &Session, fleet: &Fleet, wanted: &Settle) -> Vec<Conditio
         Ok(answers) => all.extend(answers.conditions(wanted)),
         Err(why) => all.push(Condition::of("readyz", &[why], String::new)),
     }
+    all.extend(reported);
     all
 }
 
@@ -145,13 +167,13 @@ fn node_condition(node: Option<&LiveNode>, wanted: &Settle) -> Condition {
 /// Pods of DaemonSets. The pod network is one of them: without it, no pod on the node reaches any other.
 fn daemons_condition(pods: &[Pod]) -> Condition {
     let daemons: Vec<(String, PodSeen)> =
-        pods.iter().filter(|pod| pod.is_of("DaemonSet")).map(|pod| (pod.name(), pod.seen())).collect();
+        pods.iter().filter(|pod| pod.daemon_set().is_some()).map(|pod| (pod.name(), pod.seen())).collect();
     let missing: Vec<String> = daemons
         .iter()
         .filter(|(_, pod)| !pod.ready)
         .map(|(name, pod)| format!("{name}: {}", pod.why.as_deref().unwrap_or("?")))
         .collect();
-    Condition::of("daemon-pods", &missing, || format!("{} pods", daemons.len()))
+    Condition::of(DAEMON_PODS, &missing, || format!("{} pods", daemons.len()))
 }
 
 /// Static pods must be ready and have the wanted version. Ready means that kubelet says so, or, before kubelet's first
@@ -228,20 +250,45 @@ async fn by_node(fleet: &Fleet, wanted: &Settle) -> Result<ByNode, String> {
     if !wanted.control_plane && wanted.members.is_none() {
         return Ok(ByNode::default());
     }
-    let link = fleet.get(&wanted.node).ok_or("it isn't in the inventory")?;
-    let connection = link.get().await.map_err(|error| error.to_string())?;
-    let script = Script::new(wrap(&control_plane::command_with_components()));
-    let output = connection.observe(&script, Limits::within(Duration::from_secs(15))).await;
-    let output = match output {
-        Ok(output) => output,
-        Err(error) => {
-            link.drop_connection().await;
-            return Err(error.to_string());
-        }
-    };
+    let output = ask(fleet, wanted, &control_plane::command_with_components()).await?;
     let section = Section { code: 0, out: &output.stdout, err: &output.stderr };
     let (etcd, readyz) = control_plane::parse(Some(&section));
     Ok(ByNode { etcd, readyz, components: control_plane::well_components(&section) })
+}
+
+async fn ask(fleet: &Fleet, wanted: &Settle, script: &str) -> Result<Output, String> {
+    let link = fleet.get(&wanted.node).ok_or("it isn't in the inventory")?;
+    let connection = link.get().await.map_err(|error| error.to_string())?;
+    let output = connection.observe(&Script::new(wrap(script)), Limits::within(Duration::from_secs(15))).await;
+    if output.is_err() {
+        link.drop_connection().await;
+    }
+    output.map_err(|error| error.to_string())
+}
+
+/// The machine's boot id and the ids of its running containers, one per line. `None` if the node wasn't rebooted.
+async fn booted(fleet: &Fleet, wanted: &Settle) -> Option<Result<String, String>> {
+    if !wanted.rebooted {
+        return None;
+    }
+    let output = ask(fleet, wanted, &format!("cat {BOOT_ID}; crictl ps -q --state Running")).await;
+    Some(output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()))
+}
+
+/// After a quick reboot, the API still shows the node and its pods as ready. That only counts once it's about this boot.
+fn reported_condition(booted: Result<String, String>, seen: &ByApi) -> Condition {
+    let missing = match booted {
+        Err(why) => vec![why],
+        Ok(ids) => {
+            let is_current = |id: &str| !id.is_empty() && ids.lines().any(|line| line == id);
+            let kubelet = seen.node.iter().filter(|node| !is_current(&node.boot_id));
+            let kubelet = kubelet.map(|_| "its kubelet hasn't reported since the reboot".to_owned());
+            let daemons = seen.pods.iter().filter(|pod| pod.daemon_set().is_some() && pod.seen().ready);
+            let stale = daemons.filter(|pod| !pod.container_ids().all(is_current));
+            kubelet.chain(stale.map(|pod| format!("{} hasn't started since the reboot", pod.name()))).collect()
+        }
+    };
+    Condition::of("booted", &missing, String::new)
 }
 
 #[cfg(test)]
@@ -259,6 +306,7 @@ mod tests {
             members: Some(1),
             checks: 3,
             source: HealthSource::Any,
+            rebooted: false,
         }
     }
 
@@ -310,6 +358,25 @@ mod tests {
             static_condition(&pods, &wanted(), &healthy).detail,
             "kube-scheduler is v1.30.14 instead of v1.31.13"
         );
+    }
+
+    #[test]
+    fn readiness_from_before_a_reboot_does_not_count() {
+        let flannel = serde_json::from_value(json!({
+            "metadata": {"name": "flannel-1", "namespace": "a", "ownerReferences": [
+                {"apiVersion": "apps/v1", "kind": "DaemonSet", "name": "flannel", "uid": "1"},
+            ]},
+            "status": {
+                "conditions": [{"type": "Ready", "status": "True"}],
+                "containerStatuses": [{"name": "c", "containerID": "containerd://c1"}],
+            },
+        }));
+        let node = LiveNode { ready: true, boot_id: "b1".into(), ..LiveNode::default() };
+        let seen = ByApi { node: Some(node), pods: vec![flannel.unwrap()], requests: Vec::new() };
+        let detail = |machine: &str| reported_condition(Ok(machine.to_owned()), &seen).detail;
+        assert!(detail("b2\n").starts_with("its kubelet hasn't reported since the reboot"));
+        assert_eq!(detail("b1\nc2\n"), "flannel-1 hasn't started since the reboot");
+        assert!(reported_condition(Ok("b1\nc1\n".into()), &seen).holds);
     }
 
     #[test]

@@ -2,10 +2,11 @@
 
 mod batch;
 mod progress;
+mod reboot;
 
 use std::{
     sync::{Arc, atomic::AtomicUsize},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use super::{
@@ -23,6 +24,7 @@ use crate::{
         op::{ClusterOp, Op, Work},
         plan::{Chain, Gate, Item, Owner, Verdict},
     },
+    plan::away::DIVERT_S,
 };
 
 /// Why a chain ended early.
@@ -31,9 +33,6 @@ enum End {
     Blocked(Blocker),
     Stopped,
 }
-
-/// The time limit for putting an API server back into the proxies.
-const RETURN: std::time::Duration = std::time::Duration::from_secs(120);
 
 /// Runs a chain to its end, and sends events on the way.
 pub(super) async fn run(run: &Run, chain: &Chain, gates: &Gates, forecast: &Forecast) -> ChainReport {
@@ -167,7 +166,14 @@ impl<'a> Walk<'a> {
         self.begin(item);
         let began = Instant::now();
         for op in &change.ops {
-            let Work::Cluster(call) = &op.work else { unreachable!("all ops of an item are of one kind") };
+            let call = match &op.work {
+                Work::Cluster(call) => call,
+                Work::Reboot { script, boot } => {
+                    self.reboot(item, op, script, boot).await?;
+                    continue;
+                }
+                Work::Node { .. } => unreachable!("an item is a batch as a whole, or not at all"),
+            };
             if let ClusterOp::Divert { nodes, .. } = call {
                 self.diverted = Some((item, nodes));
             }
@@ -185,7 +191,7 @@ impl<'a> Walk<'a> {
     async fn return_traffic(&self) {
         let Some((item, nodes)) = self.diverted else { return };
         let (call, tell) = (ClusterOp::Return { nodes: nodes.to_vec() }, |text| self.remark(item, text));
-        match self.run.actions.cluster(&call, RETURN, &tell).await {
+        match self.run.actions.cluster(&call, Duration::from_secs(DIVERT_S.into()), &tell).await {
             Ok(remarks) => remarks.into_iter().for_each(tell),
             Err(error) => tell(format!("the local proxies skip this API server for up to 20 more minutes: {error}")),
         }
@@ -240,7 +246,7 @@ impl<'a> Walk<'a> {
         }
         self.op_started(item, op);
         let began = Instant::now();
-        let limit = std::time::Duration::from_secs(op.timeout_s.into());
+        let limit = Duration::from_secs(op.timeout_s.into());
         let tell = |text| self.remark(item, text);
         let done = tokio::select! {
             done = self.run.actions.cluster(call, limit, &tell) => done,

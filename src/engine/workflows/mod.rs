@@ -3,6 +3,7 @@
 pub mod add;
 pub mod convert;
 pub mod defrag;
+pub mod maintain;
 pub mod recover;
 pub mod remove;
 pub mod replace;

@@ -8,7 +8,6 @@ use crate::{
     inventory,
     model::{
         cluster::ClusterSpec,
-        live::Cluster,
         plan::Plan,
         release::Release,
         rolling::{MaxUnavailable, RollTerms},
@@ -89,29 +88,7 @@ struct Step<'a> {
 impl Workflow for Step<'_> {
     async fn plan(&mut self, change: &Change<'_>, survey: &Survey) -> Result<Plan, Failure> {
         let desired = change.desired;
-        let rolling = match &survey.cluster {
-            Cluster::Live(_) => {
-                desired.rolling(survey).await.map_err(|why| Error::new("read the cluster's state").cause(why))?
-            }
-            Cluster::Absent => {
-                return Err(Error::new("upgrade")
-                    .cause("no control plane of the inventory is part of a cluster")
-                    .hint("create one with `kbootstrap up`; it gets the inventory's version")
-                    .into());
-            }
-            Cluster::HalfFormed { node, reason } => {
-                return Err(Error::new("upgrade")
-                    .cause(format!("the cluster is incomplete: {node}: {reason}"))
-                    .hint("finish that first: kbootstrap up")
-                    .into());
-            }
-            Cluster::Unknown { reason } => {
-                return Err(Error::new("upgrade")
-                    .cause(format!("the cluster's state is unknown: {reason}"))
-                    .hint("start the control planes first; `kbootstrap status` shows them")
-                    .into());
-            }
-        };
+        let (_, rolling) = desired.running(survey, "upgrade").await?;
         let input =
             upgrade::Input { base: desired.input(survey), rolling: &rolling, later: self.later, terms: self.terms };
         Ok(upgrade::build(&input).expect("the cluster is running"))

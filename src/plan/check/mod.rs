@@ -121,7 +121,7 @@ pub fn passed(plan: Plan) -> Plan {
     }
     // Changes of the membership wait until all members are healthy, which is stricter than the guard.
     for op in plan.items().flat_map(|(_, item)| item.verdict.ops()).filter(|op| op.impact == Impact::StopsMember) {
-        let Work::Node { script, .. } = &op.work else { continue };
+        let (Work::Node { script, .. } | Work::Reboot { script, .. }) = &op.work else { continue };
         let checks = script.lines().any(|line| line.trim() == "kb_etcd_guard" || line.contains("kb_settle || exit"));
         assert!(checks, "{} stops an etcd member without the guard", op.kind);
     }

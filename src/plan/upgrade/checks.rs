@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Known, Roll};
+use super::{Known, Upgrading};
 use crate::{
     model::{
         name::NodeName,
@@ -13,7 +13,7 @@ use crate::{
     },
     node::upgrade::pod_version,
     pki,
-    plan::{basis::refuse_unlisted, checked},
+    plan::{basis::refuse_unlisted, checked, roll::member_fault},
     render,
 };
 
@@ -32,14 +32,14 @@ pub struct Versions {
 }
 
 impl Versions {
-    pub fn of(roll: &Roll) -> Self {
-        let servers: Vec<(NodeName, Option<KubeVersion>)> = roll
+    pub fn of(upgrading: &Upgrading) -> Self {
+        let servers: Vec<(NodeName, Option<KubeVersion>)> = upgrading
             .spec
             .control_planes()
-            .map(|node| (node.name.clone(), pod_version(roll.live, &node.name, "kube-apiserver")))
+            .map(|node| (node.name.clone(), pod_version(upgrading.live, &node.name, "kube-apiserver")))
             .collect();
         let oldest = servers.iter().filter_map(|(_, version)| *version).min();
-        Self { from: oldest.unwrap_or(roll.target()), servers }
+        Self { from: oldest.unwrap_or(upgrading.target()), servers }
     }
 
     fn newest(&self) -> KubeVersion {
@@ -61,20 +61,21 @@ impl Versions {
 pub const ETCD: &str = "upgrade.etcd";
 
 /// Checks of the whole cluster. `drained` are the nodes that the upgrade drains.
-pub fn cluster(roll: &Roll, versions: &Versions, drained: &BTreeSet<NodeName>) -> Vec<Item> {
-    vec![
-        checked("upgrade.version", "there is an upgrade path from the running version", way(roll, versions)),
-        checked("upgrade.coredns", "kubeadm knows the running CoreDNS version", coredns(roll)),
-        checked("upgrade.etcd-version", "every etcd member can be upgraded", etcd_version(roll, versions)),
-        checked("upgrade.ca-rotation", "no CA is being rotated", ca_rotation(roll)),
-        checked(ETCD, "every etcd member votes and is healthy", etcd(roll, drained)),
+pub fn cluster(upgrading: &Upgrading, versions: &Versions, drained: &BTreeSet<NodeName>) -> Vec<Item> {
+    let mut all = vec![
+        checked("upgrade.version", "there is an upgrade path from the running version", way(upgrading, versions)),
+        checked("upgrade.coredns", "kubeadm knows the running CoreDNS version", coredns(upgrading)),
+        checked("upgrade.etcd-version", "every etcd member can be upgraded", etcd_version(upgrading, versions)),
+        checked("upgrade.ca-rotation", "no CA is being rotated", ca_rotation(upgrading)),
+        checked(ETCD, "every etcd member votes and is healthy", etcd(upgrading, drained)),
         checked(
             "upgrade.control-planes",
             "every control plane is in the inventory",
-            refuse_unlisted(roll.spec, roll.live),
+            refuse_unlisted(upgrading.spec, upgrading.live),
         ),
-        checked("upgrade.local-data", "no pod loses data when its node is drained", local_data(roll, drained)),
-    ]
+    ];
+    all.extend(upgrading.roll.workload_checks(drained));
+    all
 }
 
 fn refuse(reason: impl Into<String>, hint: impl Into<String>) -> Option<Refusal> {
@@ -83,8 +84,8 @@ fn refuse(reason: impl Into<String>, hint: impl Into<String>) -> Option<Refusal>
 
 /// Kubernetes' version skew rules: no downgrade, one minor version at a time, from a single version, and no kubelet
 /// newer than the API servers.
-fn way(roll: &Roll, versions: &Versions) -> Option<Refusal> {
-    let (from, newest, to) = (versions.from, versions.newest(), roll.target());
+fn way(upgrading: &Upgrading, versions: &Versions) -> Option<Refusal> {
+    let (from, newest, to) = (versions.from, versions.newest(), upgrading.target());
     if let Some((name, _)) = versions.servers.iter().find(|(_, version)| version.is_none()) {
         return refuse(
             format!("the version of {name}'s API server is unknown: its static pod is missing"),
@@ -113,12 +114,12 @@ fn way(roll: &Roll, versions: &Versions) -> Option<Refusal> {
             "run `kbootstrap upgrade`: it goes through all versions in between",
         );
     }
-    let mut releases = [&roll.spec.release].into_iter().chain(roll.input.later);
-    let unsupported = |to: &Release| roll.spec.components.iter().find_map(|one| one.check(to.kubernetes).err());
+    let mut releases = [&upgrading.spec.release].into_iter().chain(upgrading.input.later);
+    let unsupported = |to: &Release| upgrading.spec.components.iter().find_map(|one| one.check(to.kubernetes).err());
     if let Some(why) = releases.find_map(unsupported) {
         return refuse(why.message(), why.way_out().unwrap_or_default());
     }
-    for (name, node) in &roll.live.nodes {
+    for (name, node) in &upgrading.live.nodes {
         let Ok(kubelet) = node.kubelet.parse::<KubeVersion>() else { continue };
         if kubelet > newest {
             return refuse(
@@ -137,20 +138,20 @@ fn way(roll: &Roll, versions: &Versions) -> Option<Refusal> {
 }
 
 /// etcd's own rules for upgrades. The table in `model/release.rs` fulfils them, but the inventory may set another version.
-fn etcd_version(roll: &Roll, versions: &Versions) -> Option<Refusal> {
-    let tag = render::images::etcd_tag(roll.spec);
+fn etcd_version(upgrading: &Upgrading, versions: &Versions) -> Option<Refusal> {
+    let tag = render::images::etcd_tag(upgrading.spec);
     let to = numbers(tag)?;
-    let pinned = tag != roll.spec.release.etcd;
+    let pinned = tag != upgrading.spec.release.etcd;
     let pin = "it's `etcd.local.imageTag` under [override.cluster] in the inventory";
-    let last = roll.last.kubernetes();
-    if last.minor() >= 36 && numbers(render::images::etcd_tag(&roll.last))? < (3, 6, 0) {
+    let last = upgrading.last.kubernetes();
+    if last.minor() >= 36 && numbers(render::images::etcd_tag(&upgrading.last))? < (3, 6, 0) {
         return refuse(
             format!("Kubernetes {last} doesn't work with etcd {tag}"),
             format!("remove or raise that version: {pin}"),
         );
     }
     // `way` refuses to skip minor versions, and the ones in between bring a newer etcd.
-    if versions.would_skip(roll.target()) {
+    if versions.would_skip(upgrading.target()) {
         return None;
     }
     // The oldest etcd from which an upgrade to this minor version is safe.
@@ -159,7 +160,7 @@ fn etcd_version(roll: &Roll, versions: &Versions) -> Option<Refusal> {
         (3, 7) => (3, 6, 11),
         _ => return None,
     };
-    let running = roll.nodes.iter().filter_map(|(name, known)| {
+    let running = upgrading.nodes.iter().filter_map(|(name, known)| {
         let version = &known.seen.facts.kubernetes.etcd.as_ref()?.version;
         Some((numbers(version)?, name, version))
     });
@@ -174,7 +175,7 @@ fn etcd_version(roll: &Roll, versions: &Versions) -> Option<Refusal> {
             false => format!(
                 "upgrade etcd first: set `etcd.local.imageTag` under [override.cluster] to a newer {major}.{minor}, such as \
                  \"{}\", run `kbootstrap up`, and remove it again",
-                Release::newest(roll.target().minor() - 1).map_or("", |release| release.etcd)
+                Release::newest(upgrading.target().minor() - 1).map_or("", |release| release.etcd)
             ),
         },
     )
@@ -187,8 +188,8 @@ fn numbers(version: &str) -> Option<(u32, u32, u32)> {
 }
 
 /// kubeadm configures a kube-controller-manager that exits if its CA file has two certificates.
-fn ca_rotation(roll: &Roll) -> Option<Refusal> {
-    if roll.basis.ca_crt.as_deref().is_some_and(pki::is_bundle) {
+fn ca_rotation(upgrading: &Upgrading) -> Option<Refusal> {
+    if upgrading.basis.ca_crt.as_deref().is_some_and(pki::is_bundle) {
         return refuse(
             "the cluster's CAs are being rotated, and kube-controller-manager as kubeadm configures it can't use two",
             "finish the rotation first: `kbootstrap certs rotate-ca`",
@@ -199,10 +200,10 @@ fn ca_rotation(roll: &Roll) -> Option<Refusal> {
 
 /// A late patch of the old minor version may ship a CoreDNS that kubeadm in an early patch of the new one doesn't know.
 /// It then refuses to upgrade CoreDNS, when half of the upgrade is already done.
-fn coredns(roll: &Roll) -> Option<Refusal> {
-    let release = &roll.spec.release;
+fn coredns(upgrading: &Upgrading) -> Option<Refusal> {
+    let release = &upgrading.spec.release;
     let known = numbers(release.coredns)?;
-    let running = roll.live.coredns_pods.values().filter(|pod| !pod.going).map(|pod| pod.tag());
+    let running = upgrading.live.coredns_replicas().map(|(_, pod)| pod).filter(|pod| !pod.going).map(|pod| pod.tag());
     let newest = running.filter_map(|tag| Some((numbers(tag)?, tag))).max()?;
     if newest.0 <= known {
         return None;
@@ -216,82 +217,55 @@ fn coredns(roll: &Roll) -> Option<Refusal> {
     )
 }
 
-fn etcd(roll: &Roll, drained: &BTreeSet<NodeName>) -> Option<Refusal> {
-    let look = "check etcd on the control planes: `kbootstrap status`";
-    let wanted = roll.spec.voters();
+fn etcd(upgrading: &Upgrading, drained: &BTreeSet<NodeName>) -> Option<Refusal> {
     let mut first = None;
-    for node in roll.spec.members() {
+    for node in upgrading.spec.members() {
         let name = &node.name;
-        let Some(known) = roll.nodes.get(name) else { continue };
-        let Some(etcd) = &known.seen.facts.kubernetes.etcd else {
-            return refuse(format!("the etcd member on {name} doesn't answer"), look);
-        };
-        if etcd.leader.is_none() || etcd.kubeadm_config != Some(true) {
-            return refuse(format!("the etcd member on {name} has no quorum"), look);
-        }
-        if let Some(alarm) = etcd.alarms.first() {
-            return refuse(format!("etcd has the alarm {alarm}"), look);
-        }
-        if let Some(learner) = etcd.members.iter().find(|member| member.learner || member.name.is_empty()) {
-            let who = if learner.name.is_empty() { &learner.id } else { &learner.name };
-            return refuse(
-                format!("etcd member {who} doesn't vote"),
-                "finish its join or remove it with `kbootstrap up`",
-            );
-        }
-        if etcd.members.len() != wanted {
-            return refuse(
-                format!("etcd has {} members instead of {wanted}", etcd.members.len()),
-                "repair that first. `kbootstrap status` shows the members",
-            );
+        let Some(known) = upgrading.nodes.get(name) else { continue };
+        let there = &known.seen.facts.kubernetes;
+        if let Some(fault) = member_fault(upgrading.spec, name, there) {
+            return Some(fault);
         }
         // etcd 3.6 reads its members from another place than 3.5, where removed ones may have stayed.
-        let ids: BTreeSet<&String> = etcd.members.iter().map(|member| &member.id).collect();
+        let ids: BTreeSet<&String> =
+            there.etcd.iter().flat_map(|etcd| &etcd.members).map(|member| &member.id).collect();
         let (other, theirs) = first.get_or_insert_with(|| (name, ids.clone()));
         if ids != *theirs {
-            return refuse(format!("the etcd members on {other} and {name} have different member lists"), look);
+            return refuse(
+                format!("the etcd members on {other} and {name} have different member lists"),
+                "check etcd on the control planes: `kbootstrap status`",
+            );
         }
-        let readyz = known.seen.facts.kubernetes.readyz;
-        if node.is_control_plane() && readyz != Some(200) && !has_begun(roll, name, known, drained) {
+        if node.is_control_plane() && there.readyz != Some(200) && !has_begun(upgrading, name, known, drained) {
             return refuse(format!("the API server of {name} isn't ready"), "`kbootstrap status` shows what is wrong");
         }
     }
     None
 }
 
-/// Reported before anything changes, instead of by the first drain.
-fn local_data(roll: &Roll, drained: &BTreeSet<NodeName>) -> Option<Refusal> {
-    let pods = roll.input.rolling.losing.iter().filter(|(node, _)| drained.contains(node)).map(|(_, pod)| pod);
-    let losing = roll.input.terms.drain.unaccepted(pods, true)?;
-    refuse(
-        format!("pods would lose data or not come back if their nodes were drained: {}", losing.pods.join("; ")),
-        losing.hint,
-    )
-}
-
 /// Checks of one node.
-pub fn node(roll: &Roll, name: &NodeName, known: &Known, drained: &BTreeSet<NodeName>) -> Vec<Item> {
+pub fn node(upgrading: &Upgrading, name: &NodeName, known: &Known, drained: &BTreeSet<NodeName>) -> Vec<Item> {
     vec![
-        checked("upgrade.node", "this node can be upgraded", fit(roll, name, known, drained)),
-        checked("upgrade.disk", "space for images, packages and a copy of etcd", room(roll, name, known)),
+        checked("upgrade.node", "this node can be upgraded", fit(upgrading, name, known, drained)),
+        checked("upgrade.disk", "space for images, packages and a copy of etcd", room(upgrading, name, known)),
     ]
 }
 
 /// Whether a node's upgrade has started. Then an interrupted run may have left it in any state. If Kubernetes is done
 /// and the node is only drained for another runtime, a cordon by such a run shows it.
-fn has_begun(roll: &Roll, name: &NodeName, known: &Known, drained: &BTreeSet<NodeName>) -> bool {
-    let cordoned = roll.live.nodes.get(name).is_some_and(|node| node.cordoned);
+fn has_begun(upgrading: &Upgrading, name: &NodeName, known: &Known, drained: &BTreeSet<NodeName>) -> bool {
+    let cordoned = upgrading.roll.has_cordoned(name);
     known.stage.has_begun() && (!known.stage.is_done() || !drained.contains(name) || cordoned)
 }
 
-fn fit(roll: &Roll, name: &NodeName, known: &Known, drained: &BTreeSet<NodeName>) -> Option<Refusal> {
-    let Some(node) = roll.live.nodes.get(name) else {
+fn fit(upgrading: &Upgrading, name: &NodeName, known: &Known, drained: &BTreeSet<NodeName>) -> Option<Refusal> {
+    let Some(node) = upgrading.live.nodes.get(name) else {
         return refuse(
             format!("{name} isn't in the cluster"),
             "all nodes of the inventory must have joined before an upgrade: `kbootstrap up`",
         );
     };
-    if !node.ready && !has_begun(roll, name, known, drained) {
+    if !node.ready && !has_begun(upgrading, name, known, drained) {
         let why = node.why.as_deref().map(|why| format!(": {why}")).unwrap_or_default();
         return refuse(
             format!("{name} isn't Ready{why}"),
@@ -303,12 +277,12 @@ fn fit(roll: &Roll, name: &NodeName, known: &Known, drained: &BTreeSet<NodeName>
 
 /// Space for new images and packages. On a control plane also for a snapshot, and for the copy that kubeadm makes of
 /// all of etcd's data.
-fn room(roll: &Roll, name: &NodeName, known: &Known) -> Option<Refusal> {
+fn room(upgrading: &Upgrading, name: &NodeName, known: &Known) -> Option<Refusal> {
     if known.stage.is_done() {
         return None;
     }
     let etcd = known.seen.facts.kubernetes.etcd.as_ref().map_or(0, |etcd| etcd.db_bytes);
-    let control_plane = roll.spec.node(name).is_some_and(|node| node.is_control_plane());
+    let control_plane = upgrading.spec.node(name).is_some_and(|node| node.is_control_plane());
     let least = if control_plane { 2 * GIB + 3 * etcd } else { GIB };
     let disks = &known.seen.facts.disks;
     let short = disks.iter().find(|(_, disk)| disk.free_bytes < least)?;
@@ -324,22 +298,16 @@ fn room(roll: &Roll, name: &NodeName, known: &Known) -> Option<Refusal> {
 }
 
 /// What the operator should know, although nothing is done about it.
-pub fn notices(roll: &Roll) -> Vec<Notice> {
+pub fn notices(upgrading: &Upgrading, drained: &BTreeSet<NodeName>) -> Vec<Notice> {
     let mut notices = Vec::new();
-    let minor = roll.last.kubernetes().minor();
-    for api in roll.input.rolling.deprecated.iter().filter(|api| api.removed_in <= minor) {
+    let minor = upgrading.last.kubernetes().minor();
+    for api in upgrading.input.rolling.deprecated.iter().filter(|api| api.removed_in <= minor) {
         notices.push(Notice {
             node: None,
             text: format!("{} is still in use, but Kubernetes 1.{} no longer has it", api.what, api.removed_in),
             hint: Some("change its clients to a newer version of that API, or they fail after the upgrade".into()),
         });
     }
-    for budget in roll.input.rolling.budgets.iter().filter(|budget| budget.allowed < 1) {
-        notices.push(Notice {
-            node: None,
-            text: format!("PodDisruptionBudget {}/{} allows no eviction at the moment", budget.namespace, budget.name),
-            hint: Some("the drain waits until it does".into()),
-        });
-    }
+    notices.extend(upgrading.roll.workload_notices(drained));
     notices
 }

@@ -18,8 +18,7 @@
 //! ```
 
 mod checks;
-mod gates;
-mod roll;
+mod steps;
 mod way;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,7 +28,9 @@ pub use way::{Target, way};
 use super::{
     basis::Basis,
     build::{self},
-    item, signing_keys,
+    item,
+    roll::{self, Parts, Roll},
+    signing_keys,
 };
 use crate::{
     cluster,
@@ -48,7 +49,6 @@ use crate::{
     node::{self, upgrade::Stage},
     step::op,
 };
-use gates::Parts;
 
 /// Everything that the plan is made from.
 pub struct Input<'a> {
@@ -67,8 +67,9 @@ struct Known<'a> {
 }
 
 /// What all parts of the plan need.
-struct Roll<'a> {
+struct Upgrading<'a> {
     input: &'a Input<'a>,
+    roll: Roll<'a>,
     spec: &'a ClusterSpec,
     /// The cluster after all upgrades.
     last: ClusterSpec,
@@ -89,8 +90,9 @@ pub fn build(input: &Input) -> Option<Plan> {
         Observation::Unknown { .. } => None,
     });
     let last = ClusterSpec { release: input.later.last().unwrap_or(&spec.release).clone(), ..spec.clone() };
-    let roll = Roll { input, spec, last, live, nodes: nodes.collect(), basis: Basis::of(&input.base) };
-    Some(roll.plan())
+    let roll = Roll { spec, live, rolling: input.rolling, terms: input.terms, prefix: "upgrade." };
+    let upgrading = Upgrading { input, roll, spec, last, live, nodes: nodes.collect(), basis: Basis::of(&input.base) };
+    Some(upgrading.plan())
 }
 
 /// The oldest version of Kubernetes that runs on any node: where an upgrade starts.
@@ -139,13 +141,13 @@ pub fn is_due(input: &build::Input) -> bool {
         })
 }
 
-impl Roll<'_> {
+impl Upgrading<'_> {
     fn plan(&self) -> Plan {
         let versions = checks::Versions::of(self);
         let names = || self.spec.nodes.iter().map(|node| &node.name);
-        let mut parts: gates::Nodes = names().map(|name| (name.clone(), self.parts(name, &versions))).collect();
+        let mut parts: roll::Nodes = names().map(|name| (name.clone(), self.parts(name, &versions))).collect();
         let drained: BTreeSet<NodeName> = names().filter(|name| parts[*name].drains).cloned().collect();
-        let ends = gates::set(self, &mut parts);
+        let ends = roll::take_turns(&self.roll, &mut parts, steps::order(self), steps::serving(self));
         let chain = |name: &NodeName| {
             let mut items = Vec::new();
             items.extend(self.nodes.get(name).into_iter().flat_map(|known| checks::node(self, name, known, &drained)));
@@ -172,11 +174,11 @@ impl Roll<'_> {
         chains.push(Chain { owner: Owner::Cluster, items });
         let mut notices = build::notices(&self.input.base);
         notices.extend(signing_keys::notices(&self.input.base, &chains));
-        notices.extend(checks::notices(self));
+        notices.extend(checks::notices(self, &drained));
         let mut plan = Plan { chains, notices, max_failed: self.input.terms.max_failed, ..Plan::default() };
         // During an upgrade, an etcd member may not answer because kubelet has just restarted it.
         let passes = plan.refusals().all(|(_, item, _)| item.step.as_str() == checks::ETCD);
-        plan.settling = roll::any_begun(self) && plan.refusals().next().is_some() && passes;
+        plan.settling = steps::any_begun(self) && plan.refusals().next().is_some() && passes;
         plan
     }
 
@@ -198,7 +200,7 @@ impl Roll<'_> {
         };
         let node = self.spec.node(name).expect("a chain's node is in the inventory");
         let context = self.basis.context(node, known.seen);
-        roll::parts(self, steps, &context, &known.stage, versions.from)
+        steps::parts(self, steps, &context, &known.stage, versions.from)
     }
 
     /// The stage of a node, if it answered.

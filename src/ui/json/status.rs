@@ -36,6 +36,8 @@ struct Node<'a> {
     kubelet: Option<&'a str>,
     static_pods: Option<StaticPods>,
     etcd: Option<Etcd<'a>>,
+    /// Null if the machine wasn't asked or didn't answer.
+    needs_reboot: Option<bool>,
 }
 
 #[derive(Debug, Serialize)]
@@ -92,6 +94,7 @@ fn node(node: &ui::NodeStatus) -> Node<'_> {
             version: &etcd.version,
             alarms: &etcd.alarms,
         }),
+        needs_reboot: node.needs_reboot,
     }
 }
 

@@ -161,7 +161,7 @@ impl Walk<'_> {
         }
     }
 
-    fn unlocked(&self, item: &Item, op: &Op, error: &LockError) -> End {
+    pub(super) fn unlocked(&self, item: &Item, op: &Op, error: &LockError) -> End {
         End::Failed(self.failure(item, op, error.to_string(), Vec::new(), Some(again())))
     }
 }

@@ -1,8 +1,8 @@
-//! The turns of an upgrade: which steps wait for which.
+//! The turns of a rolling change: which steps wait for which.
 
 use std::collections::BTreeMap;
 
-use super::{Roll, roll};
+use super::Roll;
 use crate::{
     model::{
         cluster::ClusterSpec,
@@ -21,7 +21,7 @@ pub struct Parts {
     pub prepare: Vec<Item>,
     /// After all preparations. They affect nothing that runs, so they need no turn.
     pub tools: Vec<Item>,
-    /// In the turn of a control plane's servers, if its kubelet has a separate one.
+    /// In the turn of a control plane's servers, if the rest of the node has a separate one.
     pub servers: Vec<Item>,
     /// In the node's turn.
     pub node: Vec<Item>,
@@ -34,7 +34,7 @@ impl Parts {
         [self.prepare, self.tools, self.servers, self.node].into_iter().flatten()
     }
 
-    fn first_change(&mut self) -> Option<&mut Item> {
+    pub fn first_change(&mut self) -> Option<&mut Item> {
         let all = [&mut self.prepare, &mut self.tools, &mut self.servers, &mut self.node];
         all.into_iter().flatten().find(|item| item.verdict.is_change())
     }
@@ -44,21 +44,21 @@ impl Parts {
     }
 }
 
-/// The parts of every node of the inventory.
+/// The parts of every node that is planned for.
 pub type Nodes = BTreeMap<NodeName, Parts>;
 
 fn of<'a>(nodes: &'a mut Nodes, name: &NodeName) -> &'a mut Parts {
-    nodes.get_mut(name).expect("a node of the inventory")
+    nodes.get_mut(name).expect("a node that is planned for")
 }
 
-/// Sets which items wait for which. Returns what the cluster's own steps wait for.
-pub fn set(roll: &Roll, nodes: &mut Nodes) -> Vec<Gate> {
+/// Sets which items wait for which. `order` has all nodes, and `serving` the control planes with a separate turn for their
+/// servers. Returns what the cluster's own steps wait for.
+pub fn take_turns(roll: &Roll, nodes: &mut Nodes, order: Vec<NodeName>, serving: Vec<NodeName>) -> Vec<Gate> {
     let prepared = prepare_first(roll.spec, nodes);
     let is_server = |name: &NodeName| roll.spec.node(name).is_some_and(NodeSpec::is_control_plane);
-    let rolled = roll::order(roll).into_iter().filter(|name| !nodes[name].node.is_empty());
+    let rolled = order.into_iter().filter(|name| nodes.get(name).is_some_and(|parts| !parts.node.is_empty()));
     let (mut control_planes, workers): (Vec<NodeName>, Vec<NodeName>) = rolled.partition(is_server);
-    let serving = roll::serving(roll);
-    // After this node, all API servers have the new version. Before that, no kubelet may have it.
+    // The last of them has one turn for both.
     control_planes.sort_by_key(|name| serving.last() != Some(name));
     let mut turns = Turns::default();
     for name in serving {
@@ -86,7 +86,7 @@ pub fn set(roll: &Roll, nodes: &mut Nodes) -> Vec<Gate> {
 fn prepare_first(spec: &ClusterSpec, nodes: &mut Nodes) -> bool {
     let mut groups: Vec<Vec<&NodeName>> = vec![Vec::new()];
     for node in &spec.nodes {
-        let parts = of(nodes, &node.name);
+        let Some(parts) = nodes.get_mut(&node.name) else { continue };
         if let Some(first) = parts.first_change() {
             first.waits.push(Gate::AllPreflightPassed);
         }
@@ -113,7 +113,7 @@ fn batches(roll: &Roll, nodes: &Nodes, mut left: Vec<NodeName>) -> Vec<Vec<NodeN
     let zone = |name: &NodeName| roll.spec.node(name).and_then(|node| node.zone.as_ref());
     let stops_member = |name: &NodeName| nodes[name].node.iter().any(|item| item.has(Impact::StopsMember));
     let all = roll.spec.workers().count();
-    let at_once = roll.input.terms.max_unavailable.of(all).min(all.saturating_sub(1).max(1));
+    let at_once = roll.terms.max_unavailable.of(all).min(all.saturating_sub(1).max(1));
     let mut batches = Vec::new();
     while !left.is_empty() {
         let mut batch: Vec<NodeName> = Vec::new();

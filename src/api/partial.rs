@@ -70,6 +70,8 @@ pub(crate) struct Node {
 struct NodeSpec {
     taints: Vec<NodeTaint>,
     unschedulable: bool,
+    #[serde(rename = "podCIDRs")]
+    pod_cidrs: Vec<String>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -121,6 +123,7 @@ impl Node {
                 .filter(|address| address.r#type == "InternalIP")
                 .map(|address| address.address)
                 .collect(),
+            pod_cidrs: self.spec.pod_cidrs.iter().filter_map(|cidr| cidr.parse().ok()).collect(),
             owned_labels: owned(OWNED_LABELS),
             owned_taints: owned(OWNED_TAINTS),
             labels: self.metadata.labels.unwrap_or_default(),

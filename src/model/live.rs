@@ -7,7 +7,8 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::{
-    facts::ClusterIdentity, faults::Faults, manifest::LiveSets, name::NodeName, op::NodeTaint, runtime::RuntimeKind,
+    facts::ClusterIdentity, faults::Faults, manifest::LiveSets, name::NodeName, net::Cidr, op::NodeTaint,
+    runtime::RuntimeKind,
 };
 
 /// Annotation of a node: the keys of the labels that kbootstrap set, separated by commas.
@@ -203,6 +204,9 @@ pub struct LiveNode {
     #[serde(skip)]
     pub boot_id: String,
     pub internal_ips: Vec<String>,
+    /// Its shares of the pod networks.
+    #[serde(skip)]
+    pub pod_cidrs: Vec<Cidr>,
     pub labels: BTreeMap<String, String>,
     pub taints: Vec<NodeTaint>,
     /// Keys of labels that kbootstrap set ([`OWNED_LABELS`]).

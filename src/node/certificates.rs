@@ -86,6 +86,15 @@ pub fn expiring(spec: &ClusterSpec, node: &NodeSpec, seen: &Seen) -> Vec<Expirin
     files(&said).filter_map(soon).collect()
 }
 
+/// Why the cluster can't accept the node's kubelet, which then can't renew its certificate either.
+pub fn lost_credentials(spec: &ClusterSpec, node: &NodeSpec, seen: &Seen) -> Option<&'static str> {
+    let said = seen.output(ASKED)?;
+    if !files(&said).any(|(path, certificate)| path == KUBELET && certificate.is_ok()) {
+        return Some("it's missing or damaged");
+    }
+    expiring(spec, node, seen).iter().any(|file| file.path == KUBELET && file.expired).then_some("it has expired")
+}
+
 /// `None` if nothing on this node uses the file.
 fn remedy(spec: &ClusterSpec, node: &NodeSpec, path: &str) -> Option<Remedy> {
     let service = EtcdLayout::Service;

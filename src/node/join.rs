@@ -3,7 +3,7 @@
 
 use super::{
     etcd_membership::{self, Member, member},
-    etcd_takeover, even, kubeadm, kubelet, kubelet_certificate, pki, rotate,
+    etcd_takeover, even, kubeadm, kubelet, kubelet_certificate, pki, register, restore, rotate,
 };
 use crate::{
     model::{
@@ -61,7 +61,8 @@ pub(super) fn state(context: &Context<'_>) -> State {
 pub fn judge(context: &Context<'_>) -> Verdict {
     let joins = format!("+ node {} joins as {}", context.node.name, context.node.role);
     match state(context) {
-        State::Joined | State::Registered => Verdict::Satisfied,
+        State::Joined => register::judge(context),
+        State::Registered => Verdict::Satisfied,
         State::Refused(refusal) => Verdict::Refused(refusal),
         State::Bare => op::change(vec![joins], ops(context)),
         State::HalfDone(why) => {
@@ -136,6 +137,14 @@ fn in_the_cluster(live: &Live, context: &Context<'_>) -> State {
         (true, true) if missing.is_empty() && (!wants_member || matches!(member, Member::Votes | Member::Unknown)) => {
             State::Joined
         }
+        // Only its Node object was deleted.
+        (false, true)
+            if has_run_as_control_plane(context)
+                && missing.is_empty()
+                && (!wants_member || member == Member::Votes) =>
+        {
+            State::Joined
+        }
         // A voting member is part of the quorum. Resetting it means removing a control plane, which must be requested.
         _ if member == Member::Votes => refusal(
             match missing.as_slice() {
@@ -161,6 +170,10 @@ fn in_the_cluster(live: &Live, context: &Context<'_>) -> State {
         }
         (false, _) => State::HalfDone("the machine has kubeadm's files, but the cluster has no such node".to_owned()),
     }
+}
+
+fn has_run_as_control_plane(context: &Context<'_>) -> bool {
+    context.node.is_control_plane() && context.seen.has_file(kubelet::CONFIG)
 }
 
 /// Whether a node has its kubelet's configuration and the shared CAs, and nothing else of a control plane.
@@ -209,8 +222,12 @@ fn join_op(context: &Context<'_>) -> Op {
         }
     };
     let conf = |ca: &str| node_conf(context.spec, ca, rotate::KUBELET);
+    // A new Node object gets a new pod subnet.
+    let is_new_object = context.has_joined() && context.live_node().is_none();
+    let forget = if is_new_object { restore::forget_subnet() + "\n" } else { String::new() };
     let script = [
         kubeadm::PROLOGUE,
+        &forget,
         &shell::function("kb_write_certificates", &[kubelet_certificate::bring(), ca].join("\n")),
         &shell::function("kb_write_credentials", &kubelet_credentials()),
         &shell::file(

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::{kubelet_certificate, upgrade};
+use super::{certificates, join, kubelet_certificate, rotate::KUBELET, upgrade};
 use crate::{
     cluster::config,
     model::{
@@ -13,6 +13,7 @@ use crate::{
         observe::{ContentRead, Read},
         op::Late,
         plan::{Change, Verdict},
+        version::KubeVersion,
     },
     render,
     step::{Context, diff, op, write},
@@ -31,7 +32,7 @@ const REGISTRATION: [&str; 2] = ["register-with-taints", "node-labels"];
 pub fn reads() -> Vec<Read> {
     let file = |path: &str| Read::File { path: path.to_owned(), content: ContentRead::Always };
     let due = Read::File { path: DUE.to_owned(), content: ContentRead::Never };
-    vec![file(CONFIG), file(FLAGS), kubelet_certificate::read(), super::certificates::read(), due]
+    vec![file(CONFIG), file(FLAGS), kubelet_certificate::read(), certificates::read(), due]
 }
 
 /// Shell code to run before a change of kubelet's files.
@@ -78,11 +79,22 @@ pub fn judge(context: &Context<'_>) -> Verdict {
         puts.push(kubelet_certificate::bring());
         inputs.push(Late::Kubelet);
     }
-    let due = context.seen.has_file(DUE);
+    if let Some(why) = certificates::lost_credentials(context.spec, context.node, context.seen) {
+        diff.push(format!("~ {KUBELET}: {why}"));
+        puts.push(join::kubelet_credentials());
+        inputs.push(Late::KubeletClient);
+    }
+    let running = context.live_node().and_then(|node| node.kubelet.parse::<KubeVersion>().ok());
+    // Its package goes back in an earlier step, or that step refuses.
+    let ahead = running
+        .filter(|running| *running > context.spec.kubernetes() && running.minor() == context.spec.kubernetes().minor());
+    let due = context.seen.has_file(DUE) || ahead.is_some();
     if puts.is_empty() && !due {
         return Verdict::Satisfied;
     }
-    if puts.is_empty() {
+    if let Some(running) = ahead {
+        diff.push(format!("~ restart kubelet: it runs {running}"));
+    } else if puts.is_empty() {
         diff.push("~ restart kubelet: an interrupted run changed its configuration".to_owned());
     }
     let script = std::iter::once(restart_is_due()).chain(puts).collect::<Vec<_>>().join("\n");

@@ -31,6 +31,7 @@ mod pki;
 mod policies;
 mod promote;
 pub mod reboot;
+mod register;
 pub mod renew;
 pub mod restore;
 pub mod rotate;
@@ -50,8 +51,8 @@ use crate::{
         step::{Action, Step, StepKind},
     },
     step::{
-        Context, assert, block, directory, file, hostname, images, modules, packages, probe, repository, script,
-        service, swap, sysctls, time,
+        Context, assert, block, directory, file, images, modules, packages, probe, repository, script, service, swap,
+        sysctls, time,
     },
 };
 
@@ -87,7 +88,7 @@ pub fn judge(step: &Step, context: &Context<'_>) -> Verdict {
         StepKind::File(file) => file::judge(file, context),
         StepKind::Directory(directory) => directory::judge(directory, context),
         StepKind::Block(block) => block::judge(block, context),
-        StepKind::Hostname => hostname::judge(context),
+        StepKind::Hostname => register::judge_hostname(context),
         StepKind::Packages(packages) => packages::judge(packages, context),
         StepKind::Repository(repository) => repository::judge(repository, context),
         StepKind::Service(service) => service::judge(service, context),

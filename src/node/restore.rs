@@ -43,7 +43,7 @@ pub fn room_of_a_member(snapshot: Snapshot) -> u64 {
 
 /// Stops etcd and the API server of a control plane, and moves all their files aside.
 pub fn fence(spec: &ClusterSpec) -> Op {
-    let forget = shell::file(include_str!("restore/forget_subnet.sh"), &[]);
+    let forget = forget_subnet();
     // Scheduled backups accept the restored data, whatever etcd had at their last run.
     let accept = format!("rm -f {}", render::schedule::EXPECTED);
     let script = [set_aside_script("", Some(spec.etcd), false), accept, forget].join("\n");
@@ -110,6 +110,11 @@ pub fn kept() -> String {
 /// The same for an etcd member on a machine that isn't a control plane.
 pub fn kept_of_witness() -> String {
     format!("- its etcd member, its data moved to {}", write::ASIDE)
+}
+
+/// Shell code that removes what has the node's old pod subnet.
+pub(super) fn forget_subnet() -> String {
+    shell::file(include_str!("restore/forget_subnet.sh"), &[])
 }
 
 #[cfg(test)]

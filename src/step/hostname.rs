@@ -2,7 +2,10 @@
 
 use super::{Context, op};
 use crate::{
-    model::{facts::Facts, plan::Verdict},
+    model::{
+        facts::Facts,
+        plan::{Change, Verdict},
+    },
     shell,
 };
 
@@ -39,9 +42,15 @@ fn compare(context: &Context<'_>, may_rename: bool) -> Verdict {
         );
         return op::refused(reason, hint);
     }
+    Verdict::Change(rename(context))
+}
+
+/// Gives the machine its name in the inventory.
+pub fn rename(context: &Context<'_>) -> Change {
+    let (there, wanted) = (&context.seen.facts.identity.hostname, &context.node.name);
     let script = shell::file(include_str!("hostname/set.sh"), &[("kb_name", wanted)]);
     let set = op::node("hostname.set", format!("set the host name to {wanted}"), script, op::QUICK_S);
-    op::change(vec![format!("~ host name: {} -> {wanted}", there.escape_debug())], vec![set])
+    Change { diff: vec![format!("~ host name: {} -> {wanted}", there.escape_debug())], ops: vec![set], disrupts: None }
 }
 
 #[cfg(test)]

@@ -129,6 +129,16 @@ pub(super) fn matches(package: &Package, version: &str) -> bool {
     }
 }
 
+/// Whether this is a newer patch than all API servers have. Without a hold, it's from apt and not from an upgrade, so it goes back.
+fn is_stray_patch(version: &str, context: &Context<'_>) -> bool {
+    let wanted = context.spec.kubernetes();
+    let pods = context.live().into_iter().flat_map(|live| &live.static_pods);
+    let servers: Vec<&str> = pods.filter(|((_, name), _)| name == "kube-apiserver").map(|(_, pod)| pod.tag()).collect();
+    KubeVersion::of_package(version).is_some_and(|found| found > wanted && found.minor() == wanted.minor())
+        && !servers.is_empty()
+        && servers.iter().all(|tag| *tag == wanted.tag())
+}
+
 /// Changing the Kubernetes version of a node that has joined is an upgrade, which needs a certain order.
 fn upgrade_of_a_member(wanted: &[(&PackageWish, &PackageSeen)], context: &Context<'_>) -> Option<Verdict> {
     if !context.has_joined() {
@@ -136,7 +146,8 @@ fn upgrade_of_a_member(wanted: &[(&PackageWish, &PackageSeen)], context: &Contex
     }
     let (package, version) = wanted.iter().find_map(|(wish, seen)| {
         let (package, version) = (&wish.package, seen.version.as_deref()?);
-        (OF_KUBERNETES.contains(&package.name.as_str()) && !matches(package, version)).then_some((package, version))
+        let differs = OF_KUBERNETES.contains(&package.name.as_str()) && !matches(package, version);
+        (differs && (seen.held || !is_stray_patch(version, context))).then_some((package, version))
     })?;
     let shall = package.version.as_deref().unwrap_or_default();
     let bare = |version: &str| version.split('-').next().unwrap_or_default().to_owned();
@@ -296,5 +307,24 @@ mod tests {
         world.seen.packages.insert("systemd-timesyncd".into(), seen("255", false));
         machine.run(script(&change(verdict(&world, &wishes)), 0)).unwrap();
         assert_eq!(machine.installed(), ["socat 1", "systemd-timesyncd 255"]);
+    }
+
+    #[test]
+    fn patch_that_apt_has_installed_goes_back() {
+        let mut world = crate::step::testing::World::live("w1");
+        let server = crate::model::live::PodSeen { image: "r/kube-apiserver:v1.30.14".into(), ..Default::default() };
+        world.live_mut().static_pods.insert(("cp1".parse().unwrap(), "kube-apiserver".into()), server);
+        let package = Package { name: "kubelet".into(), version: Some("1.30.14-*".into()) };
+        let wishes = [PackageWish { package, hold: true, unless: None }];
+        let mut goes_back = |version: &str, held| {
+            world
+                .seen
+                .packages
+                .insert("kubelet".into(), PackageSeen { version: Some(version.into()), held, broken: None });
+            world.judge("w1", |context| judge(&wishes, context)).is_change()
+        };
+        assert!(goes_back("1.30.15-1.1", false));
+        assert!(!goes_back("1.30.15-1.1", true), "an interrupted upgrade");
+        assert!(!goes_back("1.31.0-1.1", false), "an older kubelet may not understand its files");
     }
 }

@@ -48,13 +48,8 @@ pub(super) async fn spread(
             Verdict::Move(_) if moved.len() == MOVES => {
                 return Err(ActionError::new(WHAT, "its replicas keep starting on the same node"));
             }
-            Verdict::Move(pod) => {
-                delete(session, &pod).await.map_err(ActionError::of(WHAT))?;
-                // The watch will report this too. Until then, don't move another replica.
-                if let Some(seen) = live.coredns_pods.get_mut(&pod) {
-                    seen.going = true;
-                }
-                moved.push(pod);
+            Verdict::Move(_) => {
+                move_if_crowded(session, &mut live, &mut moved).await.map_err(ActionError::of(WHAT))?;
                 "the moved replica isn't on a node yet"
             }
         };
@@ -71,6 +66,22 @@ pub(super) async fn spread(
     }
 }
 
+/// Moves one replica if all are on one node, and adds it to `moved`, unless that has too many already.
+pub(super) async fn move_if_crowded(
+    session: &Session,
+    live: &mut Live,
+    moved: &mut Vec<String>,
+) -> Result<(), KubeError> {
+    let (Verdict::Move(pod), true) = (verdict(live), moved.len() < MOVES) else { return Ok(()) };
+    delete(session, &pod).await?;
+    // The watch will report this too. Until then, don't move another replica.
+    if let Some(seen) = live.coredns_pods.get_mut(&pod) {
+        seen.going = true;
+    }
+    moved.push(pod);
+    Ok(())
+}
+
 fn verdict(live: &Live) -> Verdict {
     if live.coredns.as_ref().is_some_and(|deployment| deployment.desired < 2) {
         return Verdict::Alone("CoreDNS has only one replica");
@@ -78,8 +89,9 @@ fn verdict(live: &Live) -> Verdict {
     if live.nodes.len() < 2 {
         return Verdict::Alone("there is only one node");
     }
-    if live.nodes.values().filter(|node| !node.is_reserved()).count() < 2 {
-        return Verdict::Alone("taints leave CoreDNS fewer than two nodes");
+    // Only kbootstrap's own cordons end by themselves.
+    if live.nodes.values().filter(|node| !node.is_reserved() && (!node.unschedulable || node.cordoned)).count() < 2 {
+        return Verdict::Alone("taints and cordons leave CoreDNS fewer than two nodes");
     }
     if live.nodes.values().filter(|node| node.takes_system_pods()).count() < 2 {
         return Verdict::Wait("fewer than two nodes can run CoreDNS");

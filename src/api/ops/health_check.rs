@@ -9,7 +9,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::{
     ActionError,
     condition::{Condition, Expected, STATIC_PODS, conditions, etcd_condition},
-    etcd, probe,
+    coredns, etcd, probe,
     session::Session,
     waiting::Waiting,
 };
@@ -89,7 +89,7 @@ async fn by_api(
 ) -> Result<Vec<Condition>, KubeError> {
     let read = || session.call(|client| async move { view::view(&client, &[]).await });
     let mut live = read().await?;
-    let mut watch = None;
+    let (mut watch, mut moved) = (None, Vec::new());
     loop {
         let all = conditions(&live, expected);
         if all.iter().all(is_enough) {
@@ -99,6 +99,8 @@ async fn by_api(
             Some(watch) => watch,
             none => none.insert(Watch::new(&session.client().await?)),
         };
+        // Replicas that have restarted during the run may share a node, and would never spread by themselves.
+        coredns::move_if_crowded(session, &mut live, &mut moved).await?;
         let missing = all.iter().filter(|condition| !condition.holds);
         waiting.still(missing.map(ToString::to_string));
         match timeout_at(until.min(waiting.next), watch.next(&mut live)).await {

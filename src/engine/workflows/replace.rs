@@ -65,11 +65,16 @@ impl Replace<'_> {
         }
         // Checked first, so that problems with the new node are reported before the old one is removed.
         let mut with_new = means.desired(draft.spec(std::env::home_dir().as_deref())?);
-        if self.address.is_some() || self.terms.dead {
-            self.answers(&mut with_new).await?;
-        }
+        let has_joined = (self.address.is_some() || self.terms.dead) && self.answers(&mut with_new).await?;
+        // The same machine with another address, as after a new lease. The removal compares its machine-id with the node's.
+        let has_moved = has_joined && !self.terms.dead && self.answers(&mut means.desired(spec.clone())).await.is_err();
         with_new.scope = Scope::around(&with_new.spec, &[&node], Move::Join);
-        let (with_old, removal) = Removal::prepare(spec, node, Terms { replaced: true, ..self.terms.clone() }, means)?;
+        let (mut with_old, removal) =
+            Removal::prepare(spec, node, Terms { replaced: true, ..self.terms.clone() }, means)?;
+        if has_moved {
+            session.say(&format!("{} doesn't answer at its old address, so it's cleaned at its new one.", self.name));
+            with_old.targets.insert(self.name.clone(), with_new.targets[self.name].clone());
+        }
         let mut leave = Leave { replace: self, removal, gone: false };
         let ended = session.run(&with_old, &mut leave).await?;
         // The new machine joins even if another one is down.
@@ -82,8 +87,8 @@ impl Replace<'_> {
         Session { command, ..session.planned_like_up() }.run(&with_new, &mut Join { replace: self, draft }).await
     }
 
-    /// The new machine must answer before the old node is removed.
-    async fn answers(&self, desired: &mut Desired) -> Result<(), Error> {
+    /// The new machine must answer before the old node is removed. Returns whether it has joined a cluster.
+    async fn answers(&self, desired: &mut Desired) -> Result<bool, Error> {
         desired.scope = Scope::Only([self.name.clone()].into());
         let survey = desired.observe(Connections::new(), Keep::ControlPlanes).await;
         match survey.observations.get(self.name) {
@@ -92,7 +97,8 @@ impl Replace<'_> {
                     self.failed().cause(format!("the new machine can't be used: {error}; nothing was changed"));
                 Err(hint.iter().fold(failed, |failed, hint| failed.hint(hint)))
             }
-            _ => Ok(()),
+            Some(Observation::Seen(seen)) => Ok(seen.facts.kubernetes.has_joined()),
+            None => Ok(false),
         }
     }
 

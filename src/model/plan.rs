@@ -179,6 +179,8 @@ pub enum Gate {
     ApiAnswers,
     /// This node has joined or changed, so the next one may start.
     Turn(NodeName),
+    /// This worker's kubelet has restarted, so the next one may.
+    Kubelet(NodeName),
     /// This node's local proxy forwards to the wanted API servers.
     Proxy(NodeName),
     /// Every node chain has ended, successfully or not.
@@ -219,6 +221,7 @@ impl fmt::Display for Gate {
             Gate::Founded => f.write_str("the cluster's CAs"),
             Gate::MembersStarted => f.write_str("all etcd members to start"),
             Gate::ApiAnswers => f.write_str("the API to answer"),
+            Gate::Kubelet(node) => write!(f, "the kubelet on {node}"),
             Gate::Proxy(node) => write!(f, "the local proxy on {node}"),
             Gate::NodesSettled => f.write_str("all nodes"),
             Gate::Downloaded(_) => f.write_str("downloads on other nodes"),

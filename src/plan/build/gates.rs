@@ -140,7 +140,7 @@ impl Order<'_> {
     }
 
     /// Only one control plane at a time is promoted or disrupted. The witness joins or leaves after them. Workers'
-    /// kubelets change last: if kubelet doesn't start with a setting, the run ends on the first control plane.
+    /// kubelets change last, one at a time, because their pods are briefly not ready. If kubelet doesn't start with a setting, the run ends on the first control plane.
     ///
     /// Workers restart their services one at a time too, after the running control planes. Not after those that join: these
     /// may wait for the pod network, which waits until workers have its images.
@@ -172,8 +172,13 @@ impl Order<'_> {
         for item in items(plan).filter(|item| self.changes(item, &[Action::ClusterConfig])) {
             item.waits.extend(works.clone());
         }
-        let restarts =
-            |item: &Item| item.disrupts() && matches!(self.kinds.get(&item.step), Some(StepKind::Service(_)));
+        let restarts = |item: &Item| {
+            item.disrupts()
+                && matches!(
+                    self.kinds.get(&item.step),
+                    Some(StepKind::Service(_) | StepKind::Packages(_) | StepKind::Hostname)
+                )
+        };
         // A worker that isn't Ready has nothing to lose, and its failure must not stop the others.
         let is_ready = |name| input.cluster.live().and_then(|live| live.nodes.get(name)).is_some_and(|node| node.ready);
         for node in spec.workers().filter(|node| is_ready(&node.name)) {
@@ -197,6 +202,10 @@ impl Order<'_> {
                 let needs_turn = |item: &Item| is_member(item) || !self.forming && restarts(item);
                 turns.add(&mut items[..=member], needs_turn, Gate::Turn(node.name.clone()));
             }
+        }
+        for node in spec.workers().filter(|node| is_ready(&node.name)) {
+            let is_kubelet = |item: &Item| self.is(item, &[Action::KubeletConfig]);
+            turns.add(items_of(&mut plan.chains, &node.name), is_kubelet, Gate::Kubelet(node.name.clone()));
         }
     }
 

@@ -1,5 +1,7 @@
 //! apt must be free to install the packages.
 
+mod others;
+
 use super::{Context, skip_hint};
 use crate::model::{observe::Read, plan::Verdict, step::Package};
 use crate::render::packages;
@@ -14,10 +16,13 @@ const STUCK_MINUTES: u32 = apt::LOCK_S / 60;
 
 pub fn reads() -> Vec<Read> {
     let script = shell::file(include_str!("apt/stuck.sh"), &[("kb_minutes", &STUCK_MINUTES)]);
-    vec![Read::Command { id: STUCK.to_owned(), script }]
+    [vec![Read::Command { id: STUCK.to_owned(), script }], others::reads()].concat()
 }
 
 pub fn judge(context: &Context<'_>) -> Verdict {
+    if let Some(refusal) = others::refusal(context) {
+        return Verdict::Refused(refusal);
+    }
     if context.has_joined() {
         return Verdict::Satisfied;
     }

@@ -42,7 +42,7 @@ async fn each_minor_version_has_its_own_run_after_one_question() {
     let cluster = Simulation::new();
     assert_eq!(upgrade(&cluster, "1.32").await.unwrap(), ExitStatus::Done);
     assert_eq!(*cluster.operator.approvals.borrow(), [Approval::Ask, Approval::Given]);
-    assert_eq!(cluster.done().count("upgrade.kubelet"), 10);
+    assert_eq!(cluster.done().count("upgrade.kubelet"), 8);
     assert_eq!(cluster.spec().kubernetes().minor(), 32);
 }
 
@@ -71,17 +71,42 @@ async fn proxies_use_all_api_servers_again_after_a_failure() {
     }
 }
 
-/// All nodes run the new version then, so only the cordon shows that something is left.
+/// All control planes run the new version then, so only the cordon shows that something is left.
 #[tokio::test(start_paused = true)]
 async fn last_node_is_uncordoned_before_the_next_minor_version() {
     let cluster = Simulation::new();
-    cluster.state().fails = Some("uncordon w2");
+    cluster.state().fails = Some("uncordon cp2");
     assert_ne!(upgrade(&cluster, "1.32").await.unwrap(), ExitStatus::Done);
-    assert_eq!(cluster.done().count("upgrade.kubelet"), 5);
+    assert_eq!(cluster.done().count("upgrade.kubelet"), 3);
 
     assert_eq!(upgrade(&cluster, "1.32").await.unwrap(), ExitStatus::Done);
-    cluster.done().assert_order(&["uncordon w2", "cp1 upgrade.kubeadm-package"]);
+    cluster.done().assert_order(&["uncordon cp2", "cp1 upgrade.kubeadm-package"]);
     assert_eq!(cluster.spec().kubernetes().minor(), 32);
+}
+
+#[tokio::test(start_paused = true)]
+async fn workers_are_drained_only_as_often_as_the_skew_policy_requires() {
+    for (to, drains) in [("1.33", 1), ("1.34", 2)] {
+        let cluster = Simulation::new();
+        assert_eq!(upgrade(&cluster, to).await.unwrap(), ExitStatus::Done);
+        assert_eq!(cluster.done().count("drain w1"), drains, "{to}");
+        let wanted = cluster.spec().kubernetes().tag();
+        assert!(cluster.state().live.nodes.values().all(|node| node.kubelet == wanted));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn worker_catches_up_before_it_would_be_too_old() {
+    let cluster = Simulation::new();
+    cluster.state().fails = Some("cordon w2");
+    assert_ne!(upgrade(&cluster, "1.34").await.unwrap(), ExitStatus::Done);
+    assert_eq!(cluster.done().count("drain w"), 1);
+
+    assert_eq!(upgrade(&cluster, "1.34").await.unwrap(), ExitStatus::Done);
+    let done = cluster.done();
+    let first = |what: &str| done.0.iter().position(|line| line == what).unwrap();
+    assert!(first("w2 upgrade.kubelet") < first("cp1 upgrade.kubeadm"), "{done:?}");
+    assert_eq!((done.count("drain w1"), done.count("drain w2")), (1, 2));
 }
 
 #[tokio::test(start_paused = true)]

@@ -44,12 +44,18 @@ impl Upgrade {
                     .into());
             }
             session.say(&overview(now, &way, usual));
+            if spec.workers().next().is_some() {
+                let oldest = live.and_then(|live| upgrade::oldest_kubelet(spec, live));
+                let oldest = oldest.filter(|oldest| upgrade::may_stay(*oldest, way[0].kubernetes)).unwrap_or(now);
+                let stops: Vec<String> = upgrade::worker_stops(oldest, &way).iter().map(ToString::to_string).collect();
+                session.say(&format!("Workers skip versions, and are drained only for {}.", stops.join(", ")));
+            }
         }
         let desired = |release: &Release| means.desired(ClusterSpec { release: release.clone(), ..spec.clone() });
         let step = |later| Step { terms: self.terms, later, written: spec.kubernetes() };
-        let unfinished = live.and_then(|live| upgrade::unfinished(spec, live));
+        let unfinished = live.and_then(|live| upgrade::unfinished(spec, live, way[0].kubernetes));
         if let Some(release) = unfinished.filter(|release| *release != way[0]) {
-            session.say(&format!("The upgrade to {now} was interrupted at its last node, and is finished first."));
+            session.say(&format!("The upgrade to {now} was interrupted, and is finished first."));
             let ended = session.run(&desired(&release), &mut step(&way[..])).await?;
             // A digest approves only one plan.
             if !session.continues_after(ended) || session.expect.is_some() {

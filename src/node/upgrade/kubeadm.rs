@@ -50,10 +50,13 @@ pub fn upgrade(verb: Verb, etcd: Etcd, context: &Context<'_>) -> Op {
     let mut ignored = vec!["CreateJob"];
     ignored.extend(render::kubeadm::ignored_checks(context.spec));
     let policies = if context.node.is_control_plane() { policies::write(context.spec) } else { String::new() };
+    let socket = context.spec.runtime_of(context.node).cri_socket().to_string();
+    let socket = if target(context).minor() > 34 { socket } else { String::new() };
     let upgrade = shell::file(
         include_str!("kubeadm.sh"),
         &[
             ("kb_verb", &word),
+            ("kb_socket", &socket),
             ("kb_tag", &tag),
             ("kb_same_etcd", &same_etcd),
             ("kb_local_mode", &target(context).has_kubelet_local_mode()),

@@ -7,6 +7,13 @@ unset http_proxy https_proxy all_proxy no_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
 
 kb_write "$kb_stamp" 644 root:root echo "$kb_tag $kb_begun"
 
+# kubeadm 1.34 creates this file, but a worker may skip that version. Later ones would guess the container runtime
+# (`GetNodeRegistration` in cmd/kubeadm/app/util/config/cluster.go).
+if [ -n "$kb_socket" ] && [ ! -e /var/lib/kubelet/instance-config.yaml ]; then
+  kb_write /var/lib/kubelet/instance-config.yaml 644 root:root printf '%s\n' 'apiVersion: kubelet.config.k8s.io/v1beta1' \
+    'kind: KubeletConfiguration' "containerRuntimeEndpoint: $kb_socket"
+fi
+
 set -- --ignore-preflight-errors="$kb_ignored"
 if [ "$kb_verb" = apply ]; then set -- "$kb_tag" --yes "$@"; fi
 if [ -n "$kb_same_etcd" ]; then set -- "$@" --etcd-upgrade=false; fi

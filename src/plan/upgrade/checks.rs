@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Known, Upgrading};
+use super::{Known, Upgrading, may_stay, way::KUBELET_BEHIND};
 use crate::{
     model::{
         name::NodeName,
@@ -19,9 +19,6 @@ use crate::{
 
 const GIB: u64 = 1 << 30;
 const MIB: u64 = 1 << 20;
-
-/// kubelet may be this many minor versions behind the API servers.
-const KUBELET_BEHIND: u16 = 3;
 
 /// The versions of the API servers.
 pub struct Versions {
@@ -127,7 +124,7 @@ fn way(upgrading: &Upgrading, versions: &Versions) -> Option<Refusal> {
                 format!("install kubelet {newest} on {name}, then run the same command again"),
             );
         }
-        if kubelet.minor() + KUBELET_BEHIND < to.minor() {
+        if !may_stay(kubelet, to) {
             return refuse(
                 format!("the kubelet of {name} ({kubelet}) would be too old for API servers of {to}"),
                 format!("upgrade {name} first: a kubelet may be at most {KUBELET_BEHIND} minor versions older"),
@@ -306,6 +303,18 @@ pub fn notices(upgrading: &Upgrading, drained: &BTreeSet<NodeName>) -> Vec<Notic
             node: None,
             text: format!("{} is still in use, but Kubernetes 1.{} no longer has it", api.what, api.removed_in),
             hint: Some("change its clients to a newer version of that API, or they fail after the upgrade".into()),
+        });
+    }
+    let behind = upgrading.spec.workers().filter(|node| upgrading.stays_behind(&node.name)).count();
+    if behind > 0 {
+        notices.push(Notice {
+            node: None,
+            text: format!(
+                "{behind} of {} workers skip {}, and aren't drained for it",
+                upgrading.spec.workers().count(),
+                upgrading.target()
+            ),
+            hint: Some(format!("a kubelet may be {KUBELET_BEHIND} minor versions older than the API servers")),
         });
     }
     notices.extend(upgrading.roll.workload_notices(drained));

@@ -16,6 +16,8 @@
 //!     kubeadm; drain; packages; kubelet; node healthy; uncordon
 //! cluster      network, CoreDNS on two nodes, health check
 //! ```
+//!
+//! If more upgrades follow, workers keep their version as long as Kubernetes allows.
 
 mod checks;
 mod steps;
@@ -23,7 +25,7 @@ mod way;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use way::{Target, way};
+pub use way::{Target, may_stay, way, worker_stops};
 
 use super::{
     basis::Basis,
@@ -40,7 +42,7 @@ use crate::{
         name::NodeName,
         node::NodeSpec,
         observe::{Observation, Seen},
-        plan::{Chain, Gate, Owner, Plan},
+        plan::{Chain, Gate, Owner, Plan, Verdict},
         release::Release,
         rolling::{RollTerms, Rolling},
         step::{Action, Step, StepKind},
@@ -95,24 +97,35 @@ pub fn build(input: &Input) -> Option<Plan> {
     Some(upgrading.plan())
 }
 
-/// The oldest version of Kubernetes that runs on any node: where an upgrade starts.
+/// The oldest version of Kubernetes that runs on a control plane: where an upgrade starts.
 pub fn running(spec: &ClusterSpec, live: &Live) -> Option<KubeVersion> {
     versions(spec, live).first().copied()
 }
 
-/// The release that all nodes run, if an interrupted upgrade hasn't uncordoned the last one yet.
-pub fn unfinished(spec: &ClusterSpec, live: &Live) -> Option<Release> {
-    let versions = versions(spec, live);
-    let is_cordoned = |node: &NodeSpec| live.nodes.get(&node.name).is_some_and(|node| node.cordoned);
-    Release::of(*versions.first()?).filter(|_| versions.len() == 1 && spec.nodes.iter().any(is_cordoned))
+/// The version of the oldest kubelet.
+pub fn oldest_kubelet(spec: &ClusterSpec, live: &Live) -> Option<KubeVersion> {
+    spec.nodes.iter().filter_map(|node| kubelet(live, &node.name)).min()
 }
 
-/// The versions of API servers and kubelets.
+/// The release of all control planes, if an interrupted upgrade to it must be finished before the one to `next`: it has left a
+/// node cordoned, or a worker that would be too old.
+pub fn unfinished(spec: &ClusterSpec, live: &Live, next: KubeVersion) -> Option<Release> {
+    let versions = versions(spec, live);
+    let is_cordoned = |node: &NodeSpec| live.nodes.get(&node.name).is_some_and(|node| node.cordoned);
+    let is_too_old = oldest_kubelet(spec, live).is_some_and(|oldest| !may_stay(oldest, next));
+    Release::of(*versions.first()?)
+        .filter(|_| versions.len() == 1 && (is_too_old || spec.nodes.iter().any(is_cordoned)))
+}
+
+/// The versions of the control planes' API servers and kubelets.
 fn versions(spec: &ClusterSpec, live: &Live) -> BTreeSet<KubeVersion> {
-    let servers =
-        spec.control_planes().filter_map(|node| node::upgrade::pod_version(live, &node.name, "kube-apiserver"));
-    let kubelets = spec.nodes.iter().filter_map(|node| live.nodes.get(&node.name)?.kubelet.parse().ok());
-    servers.chain(kubelets).collect()
+    let both =
+        |node: &NodeSpec| [node::upgrade::pod_version(live, &node.name, "kube-apiserver"), kubelet(live, &node.name)];
+    spec.control_planes().flat_map(both).flatten().collect()
+}
+
+fn kubelet(live: &Live, name: &NodeName) -> Option<KubeVersion> {
+    live.nodes.get(name)?.kubelet.parse().ok()
 }
 
 /// Whether a change is due that must be made node by node: a newer version of Kubernetes, etcd or the container
@@ -200,7 +213,28 @@ impl Upgrading<'_> {
         };
         let node = self.spec.node(name).expect("a chain's node is in the inventory");
         let context = self.basis.context(node, known.seen);
+        if self.stays_behind(name) {
+            return steps::behind(self, steps, &context);
+        }
         steps::parts(self, steps, &context, &known.stage, versions.from)
+    }
+
+    /// Whether a worker can skip this version, and with it a drain. etcd can't skip one, so the witness stays only while its
+    /// member does.
+    fn stays_behind(&self, name: &NodeName) -> bool {
+        let (Some(node), Some(known), Some(next)) =
+            (self.spec.node(name), self.nodes.get(name), self.input.later.first())
+        else {
+            return false;
+        };
+        let members =
+            self.input.base.steps[name].iter().filter(|step| step.kind == StepKind::Action(Action::EtcdMember));
+        let context = self.basis.context(node, known.seen);
+        !node.is_control_plane()
+            && !known.stage.has_begun()
+            && !self.roll.has_cordoned(name)
+            && kubelet(self.live, name).is_some_and(|found| may_stay(found, next.kubernetes))
+            && members.map(|step| node::judge(step, &context)).all(|verdict| matches!(verdict, Verdict::Satisfied))
     }
 
     /// The stage of a node, if it answered.

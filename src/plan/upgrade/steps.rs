@@ -11,7 +11,7 @@ use crate::{
         op::{Late, Op},
         plan::{Item, Verdict},
         release::Release,
-        step::{Action, Assert, Package, Step, StepKind},
+        step::{Action, Assert, Package, Probe, Step, StepKind},
         version::KubeVersion,
     },
     node::{
@@ -104,6 +104,19 @@ pub fn parts(upgrading: &Upgrading, steps: &[Step], context: &Context<'_>, stage
         before.push(checked("upgrade.static-pods", strays::TITLE, strays::refusal(context)));
     }
     Parts { prepare: before, ..window(upgrading, context, stage, inside, disturbs) }
+}
+
+/// The steps of a worker that keeps its version for now. It still gets the new kube-proxy and CoreDNS, so it pulls their images.
+pub fn behind(upgrading: &Upgrading, steps: &[Step], context: &Context<'_>) -> Parts {
+    let is_needed = |step: &&Step| matches!(step.kind, StepKind::Images(_) | StepKind::Probe(Probe::Registry { .. }));
+    let mut prepare = build::node_items(&steps.iter().filter(is_needed).cloned().collect::<Vec<_>>(), context);
+    // What would refuse its own upgrade, after the control planes have had theirs.
+    let last = Context { spec: &upgrading.last, ..*context };
+    prepare.extend(steps.iter().filter_map(|step| match step.kind {
+        StepKind::Assert(that @ (Assert::Cgroups | Assert::Apt)) => Some(build::item(step, assert::judge(that, &last))),
+        _ => None,
+    }));
+    Parts { prepare, ..Parts::default() }
 }
 
 pub fn any_begun(upgrading: &Upgrading) -> bool {

@@ -55,6 +55,26 @@ pub fn way(now: KubeVersion, to: Release) -> Result<Vec<Release>, Error> {
     Ok(between.chain([to]).collect())
 }
 
+/// A kubelet may be this many minor versions behind the API servers and kube-proxy.
+pub const KUBELET_BEHIND: u16 = 3;
+
+/// Whether a kubelet may keep its version when the API servers get this one.
+pub fn may_stay(kubelet: KubeVersion, servers: KubeVersion) -> bool {
+    kubelet.minor() + KUBELET_BEHIND >= servers.minor()
+}
+
+/// The versions of a way that a worker with this kubelet gets.
+pub fn worker_stops(mut kubelet: KubeVersion, way: &[Release]) -> Vec<KubeVersion> {
+    let mut stops = Vec::new();
+    for (at, release) in way.iter().enumerate() {
+        if way.get(at + 1).is_none_or(|next| !may_stay(kubelet, next.kubernetes)) {
+            kubelet = release.kubernetes;
+            stops.push(kubelet);
+        }
+    }
+    stops
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -74,6 +94,13 @@ mod tests {
         assert_eq!(names("1.31.20", "1.31").unwrap(), ["1.31.20"]);
         let minors = usize::from(Release::latest().kubernetes.minor() - 30);
         assert_eq!(names("1.30.14", "latest").unwrap().len(), minors);
+    }
+
+    #[test]
+    fn workers_get_every_third_version_and_the_last() {
+        let now = "1.30.3".parse().unwrap();
+        let stops = worker_stops(now, &way(now, "1.37".parse().unwrap()).unwrap());
+        assert_eq!(stops.into_iter().map(KubeVersion::minor).collect::<Vec<_>>(), [33, 36, 37]);
     }
 
     #[test]

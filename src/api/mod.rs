@@ -6,6 +6,7 @@ mod ask;
 mod boots;
 mod classify;
 mod client;
+mod edited;
 mod error;
 mod faults;
 mod kubeconfig;

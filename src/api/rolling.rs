@@ -8,7 +8,7 @@ use ::kube::core::Selector;
 use k8s_openapi::api::certificates::v1::{CertificateSigningRequest, CertificateSigningRequestStatus};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 
-use super::{KubeError, SYSTEM, admission::dead_webhooks, all_node_pods, boots, partial::Pod};
+use super::{KubeError, SYSTEM, admission::dead_webhooks, all_node_pods, boots, edited, partial::Pod};
 use crate::model::drain::Fate;
 use crate::model::name::NodeName;
 use crate::model::rolling::{Budget, DeadWebhook, DeprecatedApi, Rolling};
@@ -18,8 +18,13 @@ use crate::model::rolling::{Budget, DeadWebhook, DeprecatedApi, Rolling};
 /// # Errors
 /// Any failed API call.
 pub async fn rolling(client: &Client, image: &str) -> Result<Rolling, KubeError> {
-    let (budgets, mut pods, deprecated, boots) =
-        tokio::try_join!(budgets(client), all_node_pods(client), deprecated(client), boots::read(client))?;
+    let (budgets, mut pods, deprecated, boots, edited) = tokio::try_join!(
+        budgets(client),
+        all_node_pods(client),
+        deprecated(client),
+        boots::read(client),
+        edited::add_ons(client)
+    )?;
     pods.retain(|(_, pod)| pod.fate(true) != Fate::Stays && !pod.ended);
     let namespaces = pods.iter().map(|(_, pod)| pod.namespace.clone()).chain([SYSTEM.to_owned()]).collect();
     let dead = |(namespace, message): (String, String)| {
@@ -28,7 +33,7 @@ pub async fn rolling(client: &Client, image: &str) -> Result<Rolling, KubeError>
     };
     let dead_webhooks = dead_webhooks(client, namespaces, image).await.into_iter().map(dead).collect();
     pods.retain(|(_, pod)| pod.fate(true) != Fate::Leaves);
-    Ok(Rolling { budgets, losing: pods, dead_webhooks, deprecated, boots })
+    Ok(Rolling { budgets, losing: pods, dead_webhooks, deprecated, boots, edited })
 }
 
 /// PodDisruptionBudgets that cover at least one pod. The others block nothing.

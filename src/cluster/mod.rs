@@ -1,17 +1,19 @@
 //! The steps of the cluster as a whole: what the API should hold, and the health check at the end.
 
 pub mod config;
+pub mod coredns;
 mod health_check;
 mod manifests;
 mod network;
 
 pub use config::{before_upgrade, external_etcd};
+pub use coredns::{spread as spread_coredns, spread_op};
 pub use manifests::notices;
 
 use crate::model::{
     cluster::ClusterSpec,
     live::{Cluster, Live, ObjectRef},
-    op::{ClusterOp, Op},
+    op::ClusterOp,
     plan::Verdict,
     step::{Action, Step, StepKind},
     subset::Difference,
@@ -20,7 +22,7 @@ use crate::step::op;
 
 /// The objects that the cluster's steps want, to be read from the API before the steps are judged.
 pub fn wanted_objects(spec: &ClusterSpec) -> Vec<ObjectRef> {
-    network::objects(spec).iter().filter_map(ObjectRef::of).collect()
+    network::objects(spec).iter().filter_map(ObjectRef::of).chain(coredns::objects()).collect()
 }
 
 /// Judges a cluster step. `changes` is whether any other step of the plan changes something: then the health check also
@@ -36,7 +38,7 @@ pub fn judge_cluster(step: &Step, spec: &ClusterSpec, cluster: &Cluster, changes
         Action::Network => network::judge(spec, live),
         Action::ClusterIdentity => identity(live),
         Action::ClusterConfig => config::judge(spec, live),
-        Action::CorednsSpread => coredns(spec, live),
+        Action::CorednsSpread => coredns::judge(spec, live),
         Action::Tokens => tokens(live),
         Action::HealthCheck => health_check::judge(spec, live, changes),
         Action::Manifests => manifests::judge(spec, live),
@@ -82,55 +84,6 @@ fn identity(live: Option<&Live>) -> Verdict {
         diff,
         vec![op::cluster("cluster.identity", "write the cluster's identity", ClusterOp::WriteIdentity, 60)],
     )
-}
-
-/// At the first join both replicas run on one node, because there was no other node at `kubeadm init`.
-fn coredns(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
-    if spec.nodes.len() < 2 {
-        return Verdict::Satisfied;
-    }
-    if let Some(live) = live {
-        let nodes: std::collections::BTreeSet<&String> =
-            live.coredns_replicas().filter_map(|(_, pod)| pod.node.as_ref()).collect();
-        let takers = live.nodes.values().filter(|node| node.takes_system_pods()).count();
-        let all_joined = spec.nodes.iter().all(|node| live.nodes.contains_key(&node.name));
-        if live.coredns.as_ref().is_some_and(|rollout| rollout.desired < 2) && all_joined && takers >= 2 {
-            return scale_coredns(live);
-        }
-        if nodes.len() >= 2 || (all_joined && takers < 2) {
-            return Verdict::Satisfied;
-        }
-    }
-    spread_coredns("its replicas share a node")
-}
-
-/// Plans to spread CoreDNS over two nodes, for the reason `why`. If it's already spread, the op moves nothing.
-pub fn spread_coredns(why: &str) -> Verdict {
-    let diff = vec![format!("~ CoreDNS: {why} -> one on each of two nodes")];
-    op::change(diff, vec![spread_op()])
-}
-
-/// In a new cluster, this also waits for the first nodes and pods, which take minutes on slow machines.
-pub fn spread_op() -> Op {
-    op::cluster("cluster.coredns", "spread CoreDNS over two nodes", ClusterOp::SpreadCoredns, 600)
-}
-
-/// kubeadm's default. More replicas are the user's choice. Fewer are never right, not even while a node is down.
-const COREDNS_REPLICAS: u32 = 2;
-
-fn scale_coredns(live: &Live) -> Verdict {
-    let found = live.coredns.as_ref().map_or(0, |rollout| rollout.desired);
-    let deployment = serde_json::json!({
-        "apiVersion": "apps/v1",
-        "kind": "Deployment",
-        "metadata": {"name": "coredns", "namespace": "kube-system"},
-        "spec": {"replicas": COREDNS_REPLICAS},
-    });
-    let diff = vec![format!("~ CoreDNS: {found} replicas -> {COREDNS_REPLICAS}")];
-    let yaml = crate::render::documents(&[deployment]);
-    let apply = ClusterOp::Apply { set: "CoreDNS's replicas".to_owned(), yaml };
-    let ops = vec![op::cluster("cluster.apply", "scale CoreDNS", apply, 60), spread_op()];
-    op::change(diff, ops)
 }
 
 /// Bootstrap tokens are deleted, because nodes join with their own credentials. `kubeadm init` always creates one.

@@ -64,6 +64,7 @@ pub fn cluster(document: &Document<'_>, raw: raw::Inventory) -> Option<ClusterSp
         servers: raw.time.servers.into_iter().map(|server| server.value).collect(),
     };
     spec.drain = raw.drain;
+    spec.coredns = raw.coredns;
     spec.backup = BackupSpec {
         recipients: raw.backup.recipients.into_iter().map(|one| one.value).collect(),
         schedule: raw.backup.schedule.map(|calendar| Schedule {

@@ -17,6 +17,7 @@ use crate::model::backup::{AgeRecipient, Calendar};
 use crate::model::ca::CaDigest;
 use crate::model::cluster::{EndpointKind, Mtu, NetworkKind, Role, RuntimeKind, SecurityProfile};
 use crate::model::component::Component;
+use crate::model::coredns::CorednsSpec;
 use crate::model::drain::DrainPolicy;
 use crate::model::encryption::EncryptionProvider;
 use crate::model::etcd::EtcdLayout;
@@ -47,8 +48,9 @@ pub struct Inventory {
     pub network: Network,
     pub firewall: Firewall,
     pub time: Time,
-    /// No other value depends on it, so it needs no positions.
+    /// No other value depends on these two, so they need no positions.
     pub drain: DrainPolicy,
+    pub coredns: CorednsSpec,
     pub backup: Backup,
     pub etcd: Etcd,
     pub encryption: Encryption,

@@ -1,5 +1,6 @@
 //! Turns text into typed values with their positions.
 
+mod coredns;
 mod node;
 mod runtime;
 mod ssh;
@@ -42,6 +43,10 @@ pub fn inventory(document: &Document<'_>, places: &Places) -> Inventory {
         overrides: root.table("override").map(tables::overrides).unwrap_or_default(),
         ..Inventory::default()
     };
+    if let Some(table) = root.table("coredns") {
+        let domain = raw.cluster.dns_domain.as_ref().map_or("cluster.local", |domain| domain.value.as_str());
+        raw.coredns = coredns::coredns(table, domain);
+    }
     if let Some(table) = root.table("platform") {
         (raw.components, raw.manifests) = tables::platform(table, places);
     }

@@ -10,6 +10,7 @@ use super::authorization::AuthorizationSpec;
 use super::backup::{AgeRecipient, Schedule};
 use super::ca::{CaDigest, CaFile};
 use super::component::Component;
+use super::coredns::CorednsSpec;
 use super::drain::DrainPolicy;
 use super::encryption::EncryptionProvider;
 use super::etcd::EtcdLayout;
@@ -62,6 +63,8 @@ pub struct ClusterSpec {
     pub runtime: RuntimeSpec,
     /// The pod network.
     pub network: NetworkSpec,
+    /// The cluster's DNS.
+    pub coredns: CorednsSpec,
     /// The nodes' own firewalls.
     pub firewall: FirewallSpec,
     /// Where packages come from.
@@ -152,6 +155,7 @@ impl ClusterSpec {
             image_repository: ImageRepository::default(),
             runtime: RuntimeSpec::default(),
             network: NetworkSpec::default(),
+            coredns: CorednsSpec::default(),
             firewall: FirewallSpec::default(),
             repository: RepositorySpec::default(),
             proxy: None,

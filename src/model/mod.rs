@@ -7,6 +7,7 @@ pub mod believed;
 pub mod ca;
 pub mod cluster;
 pub mod component;
+pub mod coredns;
 pub mod drain;
 pub mod encryption;
 pub mod etcd;

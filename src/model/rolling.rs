@@ -10,6 +10,7 @@ use serde::Serialize;
 use super::{
     drain::{DrainPolicy, NodePod},
     invalid::Invalid,
+    live::ObjectRef,
     name::NodeName,
     version::KubeVersion,
 };
@@ -22,6 +23,8 @@ pub struct Rolling {
     /// Pods that would lose something if evicted, with their nodes.
     pub losing: Vec<(NodeName, NodePod)>,
     pub dead_webhooks: Vec<DeadWebhook>,
+    /// kubeadm's add-ons that others have changed.
+    pub edited: Vec<Edited>,
     /// The nodes of an unfinished `reboot`.
     pub boots: Boots,
     /// API versions that clients have used since the API server that answered started, and that a later minor version removes.
@@ -30,6 +33,14 @@ pub struct Rolling {
 
 /// The boot id that each node had when a `reboot` began.
 pub type Boots = BTreeMap<NodeName, String>;
+
+/// Changes of a workload's pods.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Edited {
+    pub object: ObjectRef,
+    /// `spec.containers[coredns].resources.limits.memory = "500Mi"`.
+    pub fields: Vec<String>,
+}
 
 /// A namespace in which no pod can be created, because an admission webhook doesn't answer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]

@@ -6,6 +6,7 @@
 //! of [`encryption`] is created during a run.
 
 pub mod containerd;
+pub mod coredns;
 pub mod cri_dockerd;
 pub mod crictl;
 pub mod encryption;

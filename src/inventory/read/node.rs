@@ -67,7 +67,7 @@ fn labels(table: &Table<'_>) -> Vec<(At<LabelKey>, LabelValue)> {
     labels
 }
 
-fn ip(value: &Value<'_>) -> Option<At<IpAddr>> {
+pub(super) fn ip(value: &Value<'_>) -> Option<At<IpAddr>> {
     let text = value.text()?;
     if let Ok(ip) = text.value.parse::<IpAddr>() {
         return Some(text.map(|_| ip));

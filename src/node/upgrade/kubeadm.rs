@@ -49,6 +49,12 @@ pub fn upgrade(verb: Verb, etcd: Etcd, context: &Context<'_>) -> Op {
     };
     let mut ignored = vec!["CreateJob"];
     ignored.extend(render::kubeadm::ignored_checks(context.spec));
+    if context.spec.coredns.has_corefile() {
+        // Its list of known options lags behind CoreDNS, and it takes some IPv6 addresses of hosts for options.
+        ignored.push("CoreDNSUnsupportedPlugins");
+    }
+    let takes_patch = context.node.is_control_plane() && target(context).minor() >= 31;
+    let patch = render::coredns::patch(context.spec).filter(|_| takes_patch);
     let policies = if context.node.is_control_plane() { policies::write(context.spec) } else { String::new() };
     let socket = context.spec.runtime_of(context.node).cri_socket().to_string();
     let socket = if target(context).minor() > 34 { socket } else { String::new() };
@@ -57,6 +63,7 @@ pub fn upgrade(verb: Verb, etcd: Etcd, context: &Context<'_>) -> Op {
         &[
             ("kb_verb", &word),
             ("kb_socket", &socket),
+            ("kb_coredns_patch", &patch.map(|patch| patch.to_string()).unwrap_or_default()),
             ("kb_tag", &tag),
             ("kb_same_etcd", &same_etcd),
             ("kb_local_mode", &target(context).has_kubelet_local_mode()),

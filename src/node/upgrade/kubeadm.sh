@@ -17,6 +17,10 @@ fi
 set -- --ignore-preflight-errors="$kb_ignored"
 if [ "$kb_verb" = apply ]; then set -- "$kb_tag" --yes "$@"; fi
 if [ -n "$kb_same_etcd" ]; then set -- "$@" --etcd-upgrade=false; fi
+if [ -n "$kb_coredns_patch" ]; then
+  kb_write "$KB_IN/patches/corednsdeployment+strategic.json" 600 root:root printf %s "$kb_coredns_patch"
+  set -- "$@" --patches="$KB_IN/patches"
+fi
 # This phase would point kubelet at the local API server.
 if [ "$kb_local_mode" = true ]; then set -- "$@" --skip-phases=kubeconfig; fi
 kb_flushing kubeadm upgrade "$kb_verb" "$@"

@@ -20,6 +20,7 @@
 //! If more upgrades follow, workers keep their version as long as Kubernetes allows.
 
 mod checks;
+mod overwritten;
 mod steps;
 mod way;
 
@@ -171,10 +172,8 @@ impl Upgrading<'_> {
         let mut items = checks::cluster(self, &versions, &drained);
         let steps = build::cluster_items(&self.input.base, &chains);
         items.extend(self.input.base.cluster_steps.iter().zip(steps).map(|(step, mut item)| {
-            // Wherever its replicas are now, the last drain may put both on one node.
-            let spread = matches!(step.kind, StepKind::Action(Action::CorednsSpread)) && self.spec.nodes.len() > 1;
-            if spread && !drained.is_empty() && !item.verdict.is_change() {
-                item.verdict = cluster::spread_coredns("drains move its replicas");
+            if step.kind == StepKind::Action(Action::CorednsSpread) && !drained.is_empty() {
+                item.verdict = cluster::coredns::after_drains(self.spec, self.live);
             }
             if item.verdict.is_change() {
                 item.waits.clone_from(&ends);
@@ -188,6 +187,9 @@ impl Upgrading<'_> {
         let mut notices = build::notices(&self.input.base);
         notices.extend(signing_keys::notices(&self.input.base, &chains));
         notices.extend(checks::notices(self, &drained));
+        if !steps::serving(self).is_empty() {
+            notices.extend(overwritten::notices(self.spec, self.live, &self.input.rolling.edited));
+        }
         let mut plan = Plan { chains, notices, max_failed: self.input.terms.max_failed, ..Plan::default() };
         // During an upgrade, an etcd member may not answer because kubelet has just restarted it.
         let passes = plan.refusals().all(|(_, item, _)| item.step.as_str() == checks::ETCD);

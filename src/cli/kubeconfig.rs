@@ -113,7 +113,8 @@ impl Kubeconfig {
             way.name
         ));
         output.say(&format!("  {}", own.command()));
-        if own.server.is_empty() && ways::of(&seen.spec).len() > 1 {
+        // Only the way to a single control plane needs another name for TLS.
+        if own.server.is_empty() && way.tls_server_name.is_some() && seen.spec.control_planes().count() > 1 {
             output.say(&format!("It uses {}. If that control plane is down, run the same command again.", way.server));
         }
         Ok(())
@@ -199,6 +200,7 @@ fn remark(output: &Output, path: &Path, ways: &[Way], reached: &ways::Reached, v
     output.say(&format!("  kubectl --kubeconfig {path}{} get nodes", reached.server));
     let current = &ways[reached.at].name;
     if let Some(other) = ways.iter().find(|way| way.name != *current)
+        && ways[reached.at].tls_server_name.is_some()
         && reached.server.is_empty()
     {
         output.say(&format!("It uses {current}. If that one is down, use another: --context {}", other.name));

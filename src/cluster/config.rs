@@ -160,7 +160,7 @@ fn keep_names(wanted: &mut Value, found: &Value, spec: &ClusterSpec) {
     }
     let Some(there) = found.pointer("/apiServer/certSANs").and_then(Value::as_array) else { return };
     let mut names = there.clone();
-    names.extend(spec.extra_sans.iter().map(|name| json!(name.to_string())).filter(|name| !there.contains(name)));
+    names.extend(spec.outer_names().map(Value::from).filter(|name| !there.contains(name)));
     wanted["apiServer"]["certSANs"] = Value::Array(names);
 }
 

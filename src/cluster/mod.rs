@@ -53,6 +53,8 @@ pub fn judge_cluster(step: &Step, spec: &ClusterSpec, cluster: &Cluster, changes
         | Action::StaticPods
         | Action::KubeletConfig
         | Action::NodeLabels
+        | Action::VirtualIp
+        | Action::VirtualIpFree
         | Action::BackupSchedule => Verdict::Satisfied,
     }
 }

@@ -9,7 +9,7 @@ use crate::{
     exec::Link,
     model::{
         plan::{Chain, Item, Notice, Owner, Plan, Refusal, Verdict},
-        step::StepKind,
+        step::{Action, StepKind},
     },
     plan,
 };
@@ -30,7 +30,9 @@ impl Desired {
         let Owner::Node(name) = &chain.owner else { return Vec::new() };
         let is_check = |item: &Item| {
             let step = self.steps[name].iter().find(|step| step.id == item.step);
-            step.is_some_and(|step| matches!(step.kind, StepKind::Assert(_) | StepKind::Probe(_)))
+            step.is_some_and(|step| {
+                matches!(step.kind, StepKind::Assert(_) | StepKind::Probe(_) | StepKind::Action(Action::VirtualIpFree))
+            })
         };
         // Any refused step prevents a run.
         chain.items.retain(|item| matches!(item.verdict, Verdict::Refused(_)) || is_check(item));

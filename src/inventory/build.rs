@@ -146,6 +146,7 @@ fn endpoint(given: raw::Endpoint, default: Endpoint) -> Endpoint {
     }
     set(&mut endpoint.name, given.name);
     set(&mut endpoint.port, narrow(given.port));
+    endpoint.virtual_ip = given.virtual_ip.map(|ip| ip.value);
     endpoint
 }
 

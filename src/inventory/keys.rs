@@ -61,6 +61,7 @@ pub const KEYS: &[Key] = &[
     key("cluster.endpoint.kind", Fixed, "local-proxy", "local-proxy (one on every node) or external (your load balancer)"),
     key("cluster.endpoint.name", Fixed, "api.NAME.internal", "DNS name of the API inside the cluster; required for external"),
     key("cluster.endpoint.port", Fixed, "7443; external 6443", "port of the API at that name"),
+    key("cluster.endpoint.virtual-ip", Live, "none", "free IP in the control planes' subnet, for clients outside the cluster"),
     key("ssh.user", Live, "root", "user to log in as"),
     key("ssh.port", Live, "22", "TCP port of sshd"),
     key("ssh.jump", Live, "none", "jump host or hosts on the way to the nodes: user@host:port"),

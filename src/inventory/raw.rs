@@ -91,6 +91,7 @@ pub struct Endpoint {
     pub kind: Option<At<EndpointKind>>,
     pub name: Option<At<DnsName>>,
     pub port: Option<At<u64>>,
+    pub virtual_ip: Option<At<IpAddr>>,
 }
 
 /// `[ssh]`, or a node's `ssh`

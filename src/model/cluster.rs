@@ -1,6 +1,7 @@
 //! The wanted cluster: what a checked inventory describes.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::path::PathBuf;
 
 use serde::Serialize;
@@ -181,6 +182,11 @@ impl ClusterSpec {
         }
     }
 
+    /// The names and IPs that clients outside the cluster use, besides those of the control planes.
+    pub fn outer_names(&self) -> impl Iterator<Item = String> {
+        self.extra_sans.iter().map(ToString::to_string).chain(self.endpoint.virtual_ip.map(|ip| ip.to_string()))
+    }
+
     /// The Kubernetes version.
     pub fn kubernetes(&self) -> KubeVersion {
         self.release.kubernetes
@@ -273,6 +279,8 @@ pub struct Endpoint {
     pub name: DnsName,
     /// The port at that name. Default 7443 for the local proxy, 6443 for an external endpoint.
     pub port: u16,
+    /// An address for clients outside the cluster, which one healthy control plane has.
+    pub virtual_ip: Option<IpAddr>,
 }
 
 impl Endpoint {
@@ -287,6 +295,7 @@ impl Endpoint {
             kind: EndpointKind::LocalProxy,
             name: DnsName::new(format!("api.{cluster}.internal")).expect("a label between labels is a name"),
             port: Self::LOCAL_PROXY_PORT,
+            virtual_ip: None,
         }
     }
 }

@@ -353,6 +353,10 @@ pub enum Action {
     NodeLabels,
     /// The systemd timer for a control plane's backups.
     BackupSchedule,
+    /// keepalived on a control plane, if there is a virtual IP.
+    VirtualIp,
+    /// Checks that the control plane can take that address.
+    VirtualIpFree,
     /// ConfigMap `kube-system/kbootstrap`.
     ClusterIdentity,
     /// The configuration that kubeadm stores in the cluster's ConfigMaps.

@@ -40,6 +40,7 @@ mod shared;
 pub mod static_pods;
 pub mod strays;
 pub mod upgrade;
+mod virtual_ip;
 
 pub use etcd_member::LEAVE as ETCD_LEAVE;
 pub use pki::DRAFT as PKI_DRAFT;
@@ -114,6 +115,7 @@ fn reads_of_action(action: Action) -> Vec<Read> {
         Action::StaticPods => static_pods::reads(),
         Action::KubeletConfig => kubelet::reads(),
         Action::BackupSchedule => schedule::reads(),
+        Action::VirtualIp | Action::VirtualIpFree => virtual_ip::reads(),
         _ => Vec::new(),
     }
 }
@@ -132,6 +134,8 @@ fn judge_action(action: Action, context: &Context<'_>) -> Verdict {
         Action::KubeletConfig => kubelet::judge(context),
         Action::NodeLabels => labels::judge(context),
         Action::BackupSchedule => schedule::judge(context),
+        Action::VirtualIp => virtual_ip::judge(context),
+        Action::VirtualIpFree => virtual_ip::judge_free(context),
         // `judge_cluster` judges the steps of the cluster as a whole.
         Action::ClusterIdentity
         | Action::ClusterConfig

@@ -1,7 +1,9 @@
 //! Reads the main fields of certificates: subject, issuer, validity.
 
+use std::net::IpAddr;
+
 use time::OffsetDateTime;
-use x509_parser::pem::Pem;
+use x509_parser::{extensions::GeneralName, pem::Pem};
 
 /// The fields of a certificate that operators need.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,6 +18,8 @@ pub struct Certificate {
     pub not_after: OffsetDateTime,
     /// Whether it is a CA certificate.
     pub ca: bool,
+    /// The IPs that it's valid for.
+    pub ips: Vec<IpAddr>,
 }
 
 /// The certificates in a PEM text, in order. Anything else is skipped.
@@ -33,6 +37,7 @@ pub fn certificates(text: &[u8]) -> Result<Vec<Certificate>, String> {
         let name = |name: &x509_parser::x509::X509Name| {
             name.iter_common_name().find_map(|name| name.as_str().ok()).unwrap_or_default().to_owned()
         };
+        let names = certificate.subject_alternative_name().ok().flatten();
         all.push(Certificate {
             subject: name(certificate.subject()),
             issuer: name(certificate.issuer()),
@@ -40,9 +45,15 @@ pub fn certificates(text: &[u8]) -> Result<Vec<Certificate>, String> {
             not_before: certificate.validity().not_before.to_datetime(),
             not_after: certificate.validity().not_after.to_datetime(),
             ca: certificate.is_ca(),
+            ips: names.iter().flat_map(|names| &names.value.general_names).filter_map(ip).collect(),
         });
     }
     Ok(all)
+}
+
+fn ip(name: &GeneralName<'_>) -> Option<IpAddr> {
+    let GeneralName::IPAddress(bytes) = *name else { return None };
+    <[u8; 4]>::try_from(bytes).map(IpAddr::from).or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok()
 }
 
 #[cfg(test)]

@@ -57,14 +57,14 @@ pub struct Leaving<'a> {
     pub terms: &'a Terms,
 }
 
-/// The steps of a remaining node that a removal can change: the local proxy, taints (without any worker, control planes
+/// The steps of a remaining node that a removal can change: the local proxy, keepalived's peers, taints (without any worker, control planes
 /// run its pods), etcd's witness, and the names in backups.
 pub fn staying_steps(mut steps: Vec<Step>) -> Vec<Step> {
     steps.retain(|step| match &step.kind {
         StepKind::File(file) => file.path == endpoint::CONFIG_PATH,
         StepKind::Service(service) => service.unit == endpoint::UNIT,
         StepKind::Action(action) => {
-            matches!(action, Action::NodeLabels | Action::EtcdMember | Action::BackupSchedule)
+            matches!(action, Action::NodeLabels | Action::EtcdMember | Action::BackupSchedule | Action::VirtualIp)
         }
         _ => false,
     });

@@ -30,6 +30,8 @@ pub struct When {
     pub time_managed: Option<bool>,
     /// Whether kbootstrap manages the nodes' own firewalls.
     pub firewall_managed: Option<bool>,
+    /// Whether the inventory has a virtual IP.
+    pub virtual_ip: Option<bool>,
 }
 
 const OS: [(&str, &str); 7] = [
@@ -72,6 +74,7 @@ impl When {
             ),
             time_managed: table.choice("time", &MANAGED).map(|at| at.value),
             firewall_managed: table.choice("firewall", &MANAGED).map(|at| at.value),
+            virtual_ip: table.choice("virtual-ip", &[("set", true), ("unset", false)]).map(|at| at.value),
         };
         table.finish(|_| None);
         when
@@ -95,6 +98,7 @@ impl When {
             list("network", &self.network),
             list("time", managed(self.time_managed)),
             list("firewall", managed(self.firewall_managed)),
+            list("virtual-ip", self.virtual_ip.map(|is| if is { "set" } else { "unset" })),
         ]
         .into_iter()
         .flatten()
@@ -113,6 +117,7 @@ impl When {
             && fits(&self.network, &spec.network.kind)
             && self.time_managed.is_none_or(|managed| managed == spec.time.manage)
             && self.firewall_managed.is_none_or(|managed| managed == spec.firewall.manage)
+            && self.virtual_ip.is_none_or(|set| set == spec.endpoint.virtual_ip.is_some())
     }
 }
 

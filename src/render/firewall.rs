@@ -2,7 +2,7 @@
 
 use std::{fmt, net::IpAddr};
 
-use super::HEADER;
+use super::{HEADER, virtual_ip};
 use crate::model::cluster::{API_SERVER_PORT, ClusterSpec, KUBELET_PORT, NetworkKind};
 use crate::model::etcd::EtcdLayout;
 use crate::model::facts::Firewall;
@@ -19,6 +19,9 @@ pub const UNIT_PATH: &str = "/etc/systemd/system/kube-firewall.service";
 const VXLAN_PORT: u16 = 8472;
 /// kube-router's port for routes, if it is the pod network.
 const BGP_PORT: u16 = 179;
+
+/// The IP protocol of keepalived. It has no ports.
+const VRRP: u8 = 112;
 
 /// Ports that a node opens for one source.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -121,7 +124,11 @@ pub fn opens_for(script: &str, ip: &IpAddr) -> bool {
 /// The script of one node. `unlisted` are nodes of the cluster that the inventory lacks.
 pub fn script(spec: &ClusterSpec, node: &NodeSpec, unlisted: &[NodeSpec]) -> String {
     let others = spec.nodes.iter().chain(unlisted);
-    let openings: Vec<String> = openings(spec, node, others).iter().map(ToString::to_string).collect();
+    let mut openings: Vec<String> = openings(spec, node, others).iter().map(ToString::to_string).collect();
+    if let Some(ip) = spec.endpoint.virtual_ip.filter(|_| node.is_control_plane()) {
+        let peers = spec.control_planes().filter(|other| other.name != node.name);
+        openings.extend(peers.filter_map(|peer| virtual_ip::own_ip(peer, ip)).map(|peer| format!("{peer} {VRRP} all")));
+    }
     let open = shell::file(include_str!("firewall/open.sh"), &[("kb_openings", &openings.join("\n"))]);
     ["#!/bin/sh\n", HEADER, &open, "\n"].concat()
 }

@@ -29,6 +29,7 @@ pub mod snapshot;
 pub mod static_pods;
 pub mod taints;
 pub mod test_pod;
+pub mod virtual_ip;
 pub mod yaml;
 
 mod authentication;

@@ -2,7 +2,7 @@
 //! afterwards.
 //!
 //! A proxy's own health check needs one to two seconds to notice that a server is gone, and requests in that time fail.
-//! A planned restart can avoid that.
+//! A planned restart can avoid that. Its control plane also hands over the virtual IP.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,6 +14,7 @@ use super::ActionError;
 use crate::exec::Link;
 use crate::model::name::NodeName;
 use crate::render::endpoint::{ADMIN_SOCKET, BACKEND};
+use crate::render::virtual_ip;
 use crate::shell::{self, wrap};
 use crate::transport::{Limits, Script, TransportError};
 
@@ -69,17 +70,22 @@ async fn tell(fleet: &Fleet, node: &NodeName, script: &Script) -> Result<(), Str
 
 /// The script for one node. `None` makes its proxy use all servers.
 fn script(server: Option<&NodeName>) -> String {
-    let use_all =
-        shell::file(include_str!("divert/use_all.sh"), &[("kb_socket", &ADMIN_SOCKET), ("kb_backend", &BACKEND)]);
-    shell::file(
+    let use_all = shell::file(
+        include_str!("divert/use_all.sh"),
+        &[("kb_socket", &ADMIN_SOCKET), ("kb_backend", &BACKEND), ("kb_away", &virtual_ip::AWAY)],
+    );
+    let update = shell::file(
         include_str!("divert/update.sh"),
         &[
             ("kb_socket", &ADMIN_SOCKET),
             ("kb_backend", &BACKEND),
             ("kb_use_all", &use_all),
             ("kb_server", &server.map_or("", NodeName::as_str)),
+            ("kb_away", &virtual_ip::AWAY),
+            ("kb_keepalived", &virtual_ip::CONFIG_PATH),
         ],
-    )
+    );
+    shell::with_library(&update)
 }
 
 #[cfg(test)]

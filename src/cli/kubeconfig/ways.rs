@@ -1,6 +1,6 @@
 //! The endpoints of the API that the operator's machine can use.
 
-use std::time::Duration;
+use std::{net::SocketAddr, time::Duration};
 
 use futures::future::join_all;
 use tokio::{net::TcpStream, time::timeout};
@@ -18,22 +18,31 @@ use crate::{
 const CONNECT: Duration = Duration::from_secs(2);
 
 /// With the local proxy, each control plane gets its own context. All of their certificates are valid for the endpoint's name,
-/// so no load balancer is needed, and any of them may be down.
+/// so no load balancer is needed, and any of them may be down. The virtual IP comes last.
 pub fn of(spec: &ClusterSpec) -> Vec<Way> {
     let endpoint = &spec.endpoint;
     match endpoint.kind {
         EndpointKind::External => {
             vec![Way { name: spec.name.to_string(), server: format!("https://{endpoint}"), tls_server_name: None }]
         }
-        EndpointKind::LocalProxy => spec
-            .control_planes()
-            .map(|node| Way {
+        EndpointKind::LocalProxy => {
+            let each = spec.control_planes().map(|node| Way {
                 name: format!("{}-{}", spec.name, node.name),
                 server: format!("https://{}:{API_SERVER_PORT}", bracketed(&node.host)),
                 tls_server_name: Some(endpoint.name.to_string()),
-            })
-            .collect(),
+            });
+            let shared = |address| Way {
+                name: spec.name.to_string(),
+                server: format!("https://{address}"),
+                tls_server_name: None,
+            };
+            each.chain(virtual_ip(spec).map(shared)).collect()
+        }
     }
+}
+
+fn virtual_ip(spec: &ClusterSpec) -> Option<SocketAddr> {
+    spec.endpoint.virtual_ip.map(|ip| SocketAddr::new(ip, API_SERVER_PORT))
 }
 
 fn bracketed(host: &Host) -> String {
@@ -51,7 +60,7 @@ pub struct Reached {
     pub server: String,
 }
 
-/// The first way whose API server is ready and whose port this machine can reach. If there is none, it shows how to open a
+/// The virtual IP, or else the first way whose API server is ready and whose port this machine can reach. If there is none, it shows how to open a
 /// tunnel, and returns the first with a ready API server.
 pub async fn reached(spec: &ClusterSpec, is_ready: impl Fn(&NodeName) -> bool, output: &Output) -> Reached {
     let directly = |at| Reached { at, server: String::new() };
@@ -61,6 +70,12 @@ pub async fn reached(spec: &ClusterSpec, is_ready: impl Fn(&NodeName) -> bool, o
         output.warn("no API server is ready, so kubectl won't work yet. `kbootstrap status` shows why.");
         0
     });
+    if let Some(address) = virtual_ip(spec) {
+        if answers(address.to_string()).await {
+            return directly(nodes.len());
+        }
+        output.warn(&format!("can't reach the virtual IP at {address}, so a single control plane is used."));
+    }
     let (at, what) = if spec.endpoint.kind == EndpointKind::External {
         if answers(spec.endpoint.to_string()).await {
             return directly(0);

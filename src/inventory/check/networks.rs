@@ -6,6 +6,7 @@ use crate::diag::toml::{At, Document};
 use crate::diag::{Problem, Span};
 use crate::inventory::raw::{Inventory, Node};
 use crate::inventory::ssh_config::{Given, SshConfig};
+use crate::model::cluster::EndpointKind;
 use crate::model::cluster::NodeMask;
 use crate::model::component::Component;
 use crate::model::net::{Cidr, Families, Family, HasFamily};
@@ -38,6 +39,9 @@ pub fn check(document: &Document<'_>, raw: &Inventory) {
     }
     for component in &raw.components {
         free_addresses(document, raw, component, pods.iter().chain(&services));
+    }
+    if let Some(ip) = &raw.endpoint.virtual_ip {
+        virtual_ip(document, raw, ip, pods.iter().chain(&services));
     }
     let v6 = pods.iter().any(|network| network.cidr.family() == Family::V6);
     if let (true, Some(mtu)) = (v6, raw.network.mtu.as_ref().filter(|mtu| mtu.value.bytes() < 1280)) {
@@ -154,6 +158,38 @@ fn node_addresses(document: &Document<'_>, node: &Node, pods: &[Network], servic
     if !node.node_ip_refused {
         families(document, &ips, pods);
     }
+}
+
+fn virtual_ip<'a>(
+    document: &Document<'_>,
+    raw: &Inventory,
+    given: &At<IpAddr>,
+    mut networks: impl Iterator<Item = &'a Network>,
+) {
+    let (ip, free) =
+        (given.value, "choose an IP in the control planes' subnet that no machine has, and that DHCP doesn't assign");
+    let has_it = |node: &Node| {
+        node.ips().iter().any(|own| own.value == ip) || node.address.as_ref().and_then(|it| it.value.ip()) == Some(ip)
+    };
+    let lacks_family =
+        |node: &&Node| !node.ips().is_empty() && node.ips().iter().all(|own| own.value.is_ipv4() != ip.is_ipv4());
+    let gives_it = |component: &&At<Component>| component.value.addresses.iter().any(|range| range.contains(ip));
+    let (message, hint) = if raw.endpoint.kind.as_ref().is_some_and(|kind| kind.value == EndpointKind::External) {
+        ("your load balancer already is the one address of the API".to_owned(), "remove `virtual-ip`")
+    } else if ip.is_loopback() || ip.is_unspecified() || ip.is_multicast() {
+        (format!("other machines can't reach {ip}"), free)
+    } else if raw.nodes.iter().any(has_it) {
+        (format!("a node has {ip}"), free)
+    } else if raw.control_planes().iter().any(lacks_family) {
+        (format!("a control plane has no `node-ip` of the same IP family as {ip}"), free)
+    } else if let Some(Network { key, cidr, .. }) = networks.find(|network| network.cidr.contains(ip)) {
+        (format!("{ip} is in {key} {cidr}"), free)
+    } else if let Some(component) = raw.components.iter().find(gives_it) {
+        (format!("{} may give {ip} to a Service", component.value.name), "choose an IP outside its addresses")
+    } else {
+        return;
+    };
+    document.push(Problem::at(given.span.clone(), message).hint(hint));
 }
 
 /// IPs for Services must be free. If a Service gets the IP of a node, the node can no longer be reached.

@@ -59,6 +59,7 @@ pub fn endpoint(mut table: Table<'_>) -> Endpoint {
         kind: table.value("kind").and_then(|kind| endpoint_kind(&kind)),
         name: table.parsed("name"),
         port: table.number("port", 1, 65535),
+        virtual_ip: table.value("virtual-ip").and_then(|value| super::node::ip(&value)),
     };
     if endpoint.kind.as_ref().is_some_and(|kind| kind.value == EndpointKind::External) {
         table.need("name", "the name of your load balancer, such as `name = \"api.example.com\"`");
@@ -68,10 +69,9 @@ pub fn endpoint(mut table: Table<'_>) -> Endpoint {
 }
 
 fn endpoint_kind(value: &Value<'_>) -> Option<At<EndpointKind>> {
-    // `vip`, a virtual IP that moves between control planes, is planned but not implemented.
     if value.as_text() == Some("vip") {
-        let why = Invalid::new("a virtual IP is not supported yet");
-        value.refuse(&why.hint("use `local-proxy`, which needs no load balancer, or `external` with your own"));
+        let why = Invalid::new("a virtual IP is not a kind of endpoint: nodes keep their local proxies");
+        value.refuse(&why.hint("replace this line with the address: `virtual-ip = \"10.0.0.10\"`"));
         return None;
     }
     value.choice(&[("local-proxy", EndpointKind::LocalProxy), ("external", EndpointKind::External)])

@@ -9,7 +9,7 @@ use crate::{
     },
     render::{
         containerd, cri_dockerd, crictl, endpoint, firewall, identity, network::LINKS, packages, proxy, schedule,
-        security,
+        security, virtual_ip,
     },
     shell,
     step::{apt, write},
@@ -26,6 +26,7 @@ const OWN: &[&str] = &[
     "/opt/kbootstrap",
     endpoint::UNIT_PATH,
     firewall::UNIT_PATH,
+    virtual_ip::UNIT_PATH,
     schedule::SERVICE_PATH,
     schedule::TIMER_PATH,
     "/etc/sysctl.d/99-zz-kbootstrap.conf",
@@ -126,6 +127,7 @@ pub fn script(spec: &ClusterSpec, purge: bool) -> String {
             &[
                 ("kb_unit", &endpoint::UNIT),
                 ("kb_firewall", &firewall::UNIT),
+                ("kb_virtual_ip", &virtual_ip::UNIT),
                 ("kb_cri", &cri_dockerd::UNIT),
                 ("kb_timer", &schedule::TIMER),
                 ("kb_backup_unit", &schedule::SERVICE),

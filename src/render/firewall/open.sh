@@ -1,7 +1,8 @@
 # Opens the ports that the cluster needs in this machine's own firewall, or closes them again: `open` or `close`.
 # `keep` opens them every 30 seconds, because loading the rules of nftables or iptables deletes these.
 #
-# $kb_openings has a line for each source: its address or network, tcp or udp, and the ports. The rules are inserted first
+# $kb_openings has a line for each source: its address or network, tcp or udp, and the ports, or the number of another protocol and `all`.
+# The rules are inserted first
 # into every chain that filters packets. In a table of our own they would have no effect, because a packet that any chain
 # drops is gone.
 set -eu
@@ -23,7 +24,7 @@ kb_iptables() {
     # This replaces the content of the chain.
     {
       printf '*filter\n:KBOOTSTRAP - [0:0]\n'
-      kb_of "$2" | sed 's/\(.*\) \(.*\) \(.*\)/-A KBOOTSTRAP -s \1 -p \2 -m multiport --dports \3 -j ACCEPT/'
+      kb_of "$2" | sed 's/\(.*\) \(.*\) \(.*\)/-A KBOOTSTRAP -s \1 -p \2 -m multiport --dports \3 -j ACCEPT/; s/ -m multiport --dports all//'
       echo COMMIT
     } | "$1-restore" -w --noflush
     "$1" -w -C INPUT -j KBOOTSTRAP 2> /dev/null || "$1" -w -I INPUT -j KBOOTSTRAP
@@ -58,7 +59,10 @@ kb_rules() {
   fi
   for kb_family in ip ip6; do
     case $2 in
-      inet | "$kb_family") kb_of "$kb_family" | sed "s/\(.*\) \(.*\) \(.*\)/$kb_family saddr \1 $kb_rest accept/" | uniq ;;
+      inet | "$kb_family")
+        kb_of "$kb_family" | sed "s/\(.*\) \(.*\) \(.*\)/$kb_family saddr \1 $kb_rest accept/" |
+          sed 's/\([0-9]*\) dport { all }/meta l4proto \1/' | uniq
+        ;;
     esac
   done
 }

@@ -165,7 +165,7 @@ fn cert_sans(spec: &ClusterSpec) -> Vec<String> {
         sans.extend(node.node_ips.iter().map(ToString::to_string));
         sans.extend((!node.address.is_alias()).then(|| node.address.to_string()));
     }
-    sans.extend(spec.extra_sans.iter().map(ToString::to_string));
+    sans.extend(spec.outer_names());
     let mut seen = std::collections::BTreeSet::new();
     sans.retain(|san| seen.insert(san.clone()));
     sans

@@ -20,6 +20,13 @@ kb_said=$(kb_say "set server $kb_backend/$kb_server state drain")
   printf '%s\n' "$kb_said" >&2
   exit 1
 }
+if [ "$(uname -n)" = "$kb_server" ] && [ -e "$kb_keepalived" ]; then
+  # keepalived's check now fails, so another control plane takes the virtual IP.
+  : > "$kb_away"
+  kb_ip=$(awk 'is_next { print $1; exit } $1 == "virtual_ipaddress" { is_next = 1 }' "$kb_keepalived")
+  kb_has_moved() { [ -z "$(ip -o address show to "$kb_ip")" ]; }
+  kb_until 10 0.2 kb_has_moved || :
+fi
 # Most requests end within a second. Only persistent connections are left then.
 sleep 1
 kb_say "shutdown sessions server $kb_backend/$kb_server" > /dev/null

@@ -1,5 +1,6 @@
-# Makes this node's proxy (haproxy) use all API servers. The text also becomes an argument in a systemd unit, where
-# braces after a dollar sign would have another meaning.
+# Makes this node's proxy (haproxy) use all API servers, and lets it take the virtual IP. The text also becomes an argument in a
+# systemd unit, where braces after a dollar sign would have another meaning.
+rm -f "$kb_away"
 for kb_each in $(
   echo "show servers state $kb_backend" |
     socat -t 5 - "UNIX-CONNECT:$kb_socket" |

@@ -1,0 +1,108 @@
+//! The virtual IP: kbootstrap's own keepalived on every control plane. API servers listen on all addresses, so it needs no proxy.
+
+use std::net::IpAddr;
+
+use super::HEADER;
+use crate::model::{
+    cluster::{API_SERVER_PORT, ClusterSpec},
+    node::NodeSpec,
+};
+
+pub const CONFIG_PATH: &str = "/etc/kbootstrap/keepalived.conf";
+pub const CHECK_PATH: &str = "/etc/kbootstrap/virtual-ip-check.sh";
+pub const UNIT: &str = "kube-virtual-ip.service";
+pub const UNIT_PATH: &str = "/etc/systemd/system/kube-virtual-ip.service";
+/// While this file exists, the control plane doesn't take the address.
+pub const AWAY: &str = "/run/kube-virtual-ip.away";
+
+/// A node's IP of the same family as the virtual one.
+pub fn own_ip(node: &NodeSpec, ip: IpAddr) -> Option<IpAddr> {
+    node.node_ips.iter().copied().find(|own| own.is_ipv4() == ip.is_ipv4())
+}
+
+/// `keepalived.conf`, for keepalived 2.2 and later.
+///
+/// The address stays where it is when a control plane comes back, because every move breaks open connections. Announcements go
+/// only to the other control planes, so another router with the same id in the subnet does no harm.
+pub fn config(spec: &ClusterSpec, node: &NodeSpec, ip: IpAddr, link: &str) -> String {
+    let others = spec.control_planes().filter(|other| other.name != node.name).filter_map(|other| own_ip(other, ip));
+    let peers: String = others.map(|peer| format!("        {peer}\n")).collect();
+    let unicast = match own_ip(node, ip).filter(|_| !peers.is_empty()) {
+        Some(own) => format!("    unicast_src_ip {own}\n    check_unicast_src\n    unicast_peer {{\n{peers}    }}\n"),
+        None => String::new(),
+    };
+    let (id, bits) = match ip {
+        IpAddr::V4(ip) => (ip.octets()[3].max(1), 32),
+        IpAddr::V6(ip) => (ip.octets()[15].max(1), 128),
+    };
+    format!(
+        "{HEADER}\
+global_defs {{
+    vrrp_version 3
+    enable_script_security
+    script_user root
+}}
+
+vrrp_script api_server {{
+    script \"/bin/sh {CHECK_PATH}\"
+    interval 1
+    timeout 4
+    fall 2
+    rise 2
+    init_fail
+}}
+
+vrrp_instance api {{
+    state BACKUP
+    nopreempt
+    interface {link}
+    virtual_router_id {id}
+    priority 100
+    advert_int 0.5
+{unicast}    virtual_ipaddress {{
+        {ip}/{bits}
+    }}
+    track_script {{
+        api_server
+    }}
+}}
+"
+    )
+}
+
+/// Succeeds if this control plane may have the address.
+pub fn check() -> String {
+    let ready =
+        format!("curl -q -fsk --noproxy '*' --max-time 3 -o /dev/null https://127.0.0.1:{API_SERVER_PORT}/readyz");
+    format!("{HEADER}[ ! -e {AWAY} ] && exec {ready}\n")
+}
+
+/// The unit. It has its own files for process ids, so that the package's unit can run beside it. A keepalived that is killed
+/// leaves the address behind, so the unit removes it.
+pub fn unit(ip: IpAddr) -> String {
+    format!(
+        "{HEADER}\
+[Unit]
+Description=Virtual IP of the Kubernetes API (keepalived)
+Wants=network-online.target
+After=network-online.target
+StartLimitIntervalSec=0
+
+[Service]
+Type=notify
+NotifyAccess=all
+RuntimeDirectory=kube-virtual-ip
+ExecStart=/usr/sbin/keepalived --dont-fork --vrrp --use-file {CONFIG_PATH} \
+--pid /run/kube-virtual-ip/main.pid --vrrp_pid /run/kube-virtual-ip/vrrp.pid
+ExecReload=/bin/kill -HUP $MAINPID
+ExecStopPost=-/bin/ip address flush to {ip}
+KillMode=mixed
+Restart=always
+RestartSec=1s
+Nice=-10
+
+[Install]
+WantedBy=multi-user.target
+"
+    )
+}

@@ -1,6 +1,7 @@
 //! Runs whole changes against fake nodes. The modules below run real workflows.
 
 mod gates;
+mod maintain;
 mod nodes;
 mod restore;
 mod simulation;

@@ -184,7 +184,7 @@ pub fn kinds(change: &Change) -> Vec<&'static str> {
 /// The script of a node op.
 pub fn script(change: &Change, op: usize) -> &str {
     match &change.ops[op].work {
-        Work::Node { script, .. } => script,
+        Work::Node { script, .. } | Work::Reboot { script, .. } => script,
         Work::Cluster(_) => panic!("not an op of a node"),
     }
 }

@@ -25,6 +25,7 @@ use crate::{
         run::{Acting, Ops},
     },
     error::ExitStatus,
+    facts::{boot, updates},
     inventory::Draft,
     model::{
         cluster::ClusterSpec,
@@ -36,7 +37,7 @@ use crate::{
         observe::{CommandSeen, FileSeen, Observation, PackageSeen, Seen},
         op::{ClusterOp, Late, Work},
         plan::{Owner, Plan, Verdict},
-        rolling::Rolling,
+        rolling::{Boots, Rolling},
         ssh::SshTarget,
         version::KubeVersion,
     },
@@ -92,6 +93,8 @@ pub struct State {
     pub live: Live,
     members: Vec<EtcdMember>,
     pub pods: BTreeMap<NodeName, Vec<NodePod>>,
+    /// The record of a `reboot`.
+    pub boots: Boots,
     /// The version that packages and images come in.
     wanted: KubeVersion,
     /// The plan that is running, without the ops that machines have got.
@@ -183,11 +186,17 @@ impl Machine {
         seen.facts.identity.machine_id = address.to_owned();
         let mut machine = Self { seen, is_on: true };
         machine.leftovers("");
+        machine.says(boot::ASKED, &format!("{:036}\n", 0));
+        machine.says(updates::ASKED, "");
         machine
     }
 
     fn leftovers(&mut self, found: &str) {
-        self.seen.commands.insert(leave::FOUND.into(), CommandSeen { code: 0, stdout: found.into() });
+        self.says(leave::FOUND, found);
+    }
+
+    fn says(&mut self, asked: &str, text: &str) {
+        self.seen.commands.insert(asked.into(), CommandSeen { code: 0, stdout: text.into() });
     }
 
     fn install(&mut self, package: &str, version: KubeVersion) {
@@ -216,6 +225,7 @@ impl State {
             live,
             members: Vec::new(),
             pods: BTreeMap::new(),
+            boots: Boots::new(),
             wanted: spec.kubernetes(),
             running,
             done: Vec::new(),
@@ -238,6 +248,22 @@ impl State {
     pub fn power_off(&mut self, address: &str) {
         self.machines.get_mut(address).unwrap().is_on = false;
         self.live.nodes.values_mut().filter(|node| node.machine_id == address).for_each(|node| node.ready = false);
+    }
+
+    /// Sets a machine's answer to a command.
+    pub fn says(&mut self, address: &str, asked: &str, text: &str) {
+        self.machines.get_mut(address).unwrap().says(asked, text);
+    }
+
+    /// Runs the script of a reboot, and returns its output. If the reboot fails, the machine keeps its boot id.
+    fn reboot(&mut self, name: &NodeName, address: &str, script: &str) -> &'static str {
+        if script.contains("kb_always=false") {
+            return "";
+        }
+        if self.attempt(format!("{name} reboots")) {
+            self.says(address, boot::ASKED, &format!("{:036}\n", rand::random::<u64>()));
+        }
+        "rebooting\n"
     }
 
     /// Records something, unless it must fail. Returns whether it succeeds.
@@ -293,6 +319,7 @@ impl State {
                 machine.install("kubelet", version);
                 self.live.nodes.get_mut(name).unwrap().kubelet = version.tag();
             }
+            "patch.updates" => machine.says(updates::ASKED, ""),
             "remove.api-server" => (there.manifests, there.readyz) = (Vec::new(), None),
             "remove.reset" | "restore.stop" => {
                 *there = Kubernetes { identity: there.identity.take(), ..Kubernetes::default() };
@@ -327,6 +354,10 @@ impl State {
             ClusterOp::DeleteNode { node, .. } => format!("delete {node}"),
             ClusterOp::SpreadCoredns => "spread CoreDNS".to_owned(),
             ClusterOp::Return { .. } => "return traffic".to_owned(),
+            ClusterOp::RecordBoots(boots) => {
+                self.boots.clone_from(boots);
+                return true;
+            }
             _ => return true,
         };
         if !self.attempt(what) {
@@ -437,7 +468,7 @@ impl Backend for Shared {
     }
 
     fn rolling<'a>(&'a self, _: &'a Desired, _: &'a Survey) -> Asking<'a, Rolling> {
-        async { Ok(Rolling::default()) }.boxed_local()
+        std::future::ready(Ok(Rolling { boots: self.lock().boots.clone(), ..Rolling::default() })).boxed_local()
     }
 
     fn pods<'a>(&'a self, _: &'a Desired, _: &'a Survey, node: &'a NodeName) -> Asking<'a, Vec<NodePod>> {
@@ -488,8 +519,10 @@ struct Connection {
 }
 
 impl Observe for Connection {
-    fn observe<'a>(&'a self, _: &'a Script, _: Limits) -> Attempt<'a, Output> {
-        async { Ok(says("").unwrap()) }.boxed()
+    fn observe<'a>(&'a self, script: &'a Script, _: Limits) -> Attempt<'a, Output> {
+        let id = boot::of(&self.state.lock().machines[&self.address].seen).unwrap().id;
+        let said = if script.expose().contains(boot::BOOT_ID) { id } else { String::new() };
+        std::future::ready(Ok(says(&said).unwrap())).boxed()
     }
 }
 
@@ -500,8 +533,12 @@ impl Probe for Connection {
 }
 
 impl Effect for Connection {
-    /// Only the transfer of a backup runs outside of batches.
+    /// Only reboots and the transfer of a backup run outside of batches.
     fn run<'a>(&'a self, script: &'a Script, limits: Limits) -> Attempt<'a, Output> {
+        if script.expose().contains("systemctl reboot") {
+            let said = self.state.lock().reboot(&self.node, &self.address, script.expose());
+            return std::future::ready(Ok(says(said).unwrap())).boxed();
+        }
         self.state.lock().done.push(format!("{} gets the backup", self.node));
         Observe::observe(self, script, limits)
     }

@@ -24,7 +24,7 @@ fn script(world: &World, is_live: bool) -> String {
     let change = crate::step::testing::change(Verdict::Change(change));
     assert_eq!(change.late(), Vec::<Late>::new(), "nothing can be signed while the API is down");
     match &change.ops[0].work {
-        Work::Node { script, .. } => script.clone(),
+        Work::Node { script, .. } | Work::Reboot { script, .. } => script.clone(),
         Work::Cluster(_) => panic!("an op of a node"),
     }
 }

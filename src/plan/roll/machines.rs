@@ -88,11 +88,11 @@ impl Machines<'_> {
         plan.chains.push(Chain { owner: Owner::Cluster, items });
         // The node that an interrupted run has left may be booting.
         let is_booting = |name: &NodeName| roll.has_cordoned(name);
-        plan.settling = plan.refusals().any(|(owner, item, _)| match owner {
+        let settling = plan.refusals().any(|(owner, item, _)| match owner {
             Owner::Node(name) => is_booting(name) && item.step.as_str() == roll.id("node"),
             Owner::Cluster => false,
         });
-        plan
+        Plan { settling, ..plan }
     }
 
     /// The step that reboots a node.

@@ -12,7 +12,7 @@ use crate::{
         observe::{FileSeen, PackageSeen},
         op::{ClusterOp, Work},
         plan::Verdict,
-        rolling::{Budget, MaxUnavailable},
+        rolling::{Budget, DeadWebhook, MaxUnavailable},
     },
     plan::expand,
     playbook,

@@ -3,16 +3,12 @@
 
 # boot NODE: returns immediately. Use wait_for_ssh to wait for the node.
 boot() {
-  local node=$1 program=machine
-  if is_vm "$node"; then program=vm; fi
+  local node=$1
   network_attach "$node"
   cgroup_make "$node"
+  unlocked exec setsid bash "$NODE_DIR/power.sh" "$ID" "$node" > "$STATE/node/$node/console.log" 2>&1 < /dev/null &
   # Wait for the first process in the node's cgroup. From then on, the node counts as running.
-  (
-    cgroup_join "$node" $BASHPID
-    # slave: if another lab removes a namespace, this node must release it too.
-    unlocked exec setsid unshare --mount --propagation slave bash "$NODE_DIR/$program.sh" "$ID" "$node" > "$STATE/node/$node/console.log" 2>&1 < /dev/null &
-  )
+  until node_runs "$node" || ! kill -0 $! 2> /dev/null; do sleep 0.02; done
 }
 
 # power_off NODE: kills the whole cgroup, like pulling the plug. Killing only systemd-nspawn would leave the node running in

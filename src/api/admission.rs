@@ -21,7 +21,7 @@ pub(super) async fn dead_webhooks(
     namespaces: BTreeSet<String>,
     image: &str,
 ) -> BTreeMap<String, String> {
-    let tried = stream::iter(namespaces).map(async |namespace| {
+    let tried = stream::iter(namespaces).map(|namespace| async move {
         let mut pod = test_pod::pod(&namespace, image, &[("test", json!(["/agnhost", "pause"]))]);
         pod["metadata"]["name"] = "kbootstrap-dry-run".into();
         let api: Api<DynamicObject> = view::dynamic(client, &ObjectRef::of(&pod).expect("it has a name"));

@@ -185,13 +185,14 @@ async fn probe(seen: &ControlPlanes, live: &Live) -> Condition {
         admin_conf: seen.admin_conf.clone().unwrap_or_default(),
         identity: live.identity.clone(),
         excused: Default::default(),
+        test_image: images::health_check(&seen.spec).to_string(),
         s3_key: None,
         images: Default::default(),
         cri_dockerd: None,
     };
     let actions = Actions::new(Arc::clone(&seen.connector), setup);
     let ready: Vec<NodeName> = live.nodes.iter().filter(|(_, node)| node.ready).map(|(name, _)| name.clone()).collect();
-    actions.probe(&ready, images::health_check(&seen.spec).as_ref()).await
+    actions.probe(&ready).await
 }
 
 fn shown(seen: &ControlPlanes, cluster: &Cluster) -> Shown {

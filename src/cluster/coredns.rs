@@ -50,7 +50,8 @@ pub(super) fn judge(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
 
 /// The step at the end of a rolling upgrade. Wherever the replicas are now, the last drain may put both on one node.
 pub fn after_drains(spec: &ClusterSpec, live: &Live) -> Verdict {
-    let (mut diff, apply) = settings(spec, Some(live));
+    // What isn't in the inventory is back to kubeadm's default by then, as the plan's notice says.
+    let (mut diff, apply) = settings_with(spec, Some(live), false);
     // kubeadm may reformat the Corefile, and takes no patches before 1.31.
     if diff.is_empty() && render::coredns::patch(spec).is_some() {
         diff.push("~ CoreDNS: the inventory's settings, in case kubeadm has changed them".to_owned());
@@ -98,6 +99,10 @@ fn has_room(live: &Live) -> bool {
 /// What differs from the inventory, and the op that applies all settings. It always has the replicas and the resources: the API
 /// server would remove a field that an earlier op has set, and this one lacks.
 fn settings(spec: &ClusterSpec, live: Option<&Live>) -> (Vec<String>, Op) {
+    settings_with(spec, live, true)
+}
+
+fn settings_with(spec: &ClusterSpec, live: Option<&Live>, keeps_resources: bool) -> (Vec<String>, Op) {
     let found = live.and_then(|live| live.objects.get(&objects()[1])?.as_ref()).unwrap_or(&Value::Null);
     let template = &found["spec"]["template"];
     let (mut diff, mut all) = (Vec::new(), Vec::new());
@@ -139,6 +144,8 @@ fn settings(spec: &ClusterSpec, live: Option<&Live>) -> (Vec<String>, Op) {
             );
         }
         resources = wanted;
+    } else if !keeps_resources {
+        resources = render::coredns::resources(&Resources::default());
     }
     if diff.is_empty() && annotations.iter().any(|(key, wanted)| had[key] != *wanted) {
         diff.push("~ CoreDNS: its pods restart, to record which settings are the inventory's".to_owned());

@@ -23,7 +23,7 @@ use crate::{
         op::{Op, Work},
         plan::{Owner, Plan},
     },
-    plan,
+    plan, render,
 };
 
 /// Waits until work that interrupted runs left running on the nodes has ended.
@@ -112,6 +112,7 @@ fn setup(desired: &Desired, survey: &Survey, fleet: Fleet) -> Setup {
         admin_conf: survey.admin_conf.clone().filter(|_| lives),
         identity: plan::identity(&input),
         excused: survey.cluster.live().map(|live| live.faults.excused(&live.nodes)).unwrap_or_default(),
+        test_image: render::images::health_check(&desired.spec).to_string(),
         s3_key: desired.spec.backup.s3.as_ref().map(|s3| s3.credentials.clone()),
         images: desired.spec.images.clone(),
         cri_dockerd: desired.spec.runtime.cri_dockerd_file().cloned(),

@@ -20,7 +20,8 @@ pub struct Boot {
 }
 
 pub fn read() -> Read {
-    Read::Command { id: ASKED.to_owned(), script: format!("{REASONS}\ncat {BOOT_ID}\nkb_reboot_reasons") }
+    let script = [REASONS, &format!("cat {BOOT_ID}"), "kb_reboot_reasons"].join("\n");
+    Read::Command { id: ASKED.to_owned(), script }
 }
 
 /// `None` if the machine wasn't asked, or has no boot id.

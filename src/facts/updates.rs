@@ -18,6 +18,8 @@ pub struct Updates {
     pub kept: BTreeSet<String>,
     /// Whether an installation was interrupted.
     pub unfinished: bool,
+    /// Whether apt can't tell the updates before that is finished.
+    pub unknown: bool,
     /// Why some package lists are outdated.
     pub stale: Option<String>,
 }
@@ -72,7 +74,7 @@ pub fn parse(said: &str) -> Result<Updates, String> {
             ("kept", name) => updates.kept.extend(word(name)),
             ("stale", why) => updates.stale = Some(why.to_owned()),
             ("unfinished", "") => updates.unfinished = true,
-            ("failed", _) if updates.unfinished => {}
+            ("failed", _) if updates.unfinished => updates.unknown = true,
             ("failed", why) => return Err(why.to_owned()),
             _ => return Err(invalid()),
         }

@@ -32,7 +32,7 @@ pub struct Plan {
 pub enum Extent {
     #[default]
     Whole,
-    /// Restarts of etcd members are left out until the others are a healthy majority.
+    /// A part is left out for now, such as restarts of etcd members until the others are a healthy majority.
     Postpones,
     /// It's only about etcd's members, and needs no API.
     Repair,

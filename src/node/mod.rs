@@ -40,7 +40,7 @@ mod shared;
 pub mod static_pods;
 pub mod strays;
 pub mod upgrade;
-mod virtual_ip;
+pub mod virtual_ip;
 
 pub use etcd_member::LEAVE as ETCD_LEAVE;
 pub use pki::DRAFT as PKI_DRAFT;

@@ -2,12 +2,13 @@
 
 use std::net::IpAddr;
 
-use super::{etcd_guard, init, kubelet, renew, restore, upgrade};
+use super::{certificates, etcd_guard, init, join, kubelet, renew, restore, upgrade};
 use crate::{
     model::{
         cluster::NetworkKind,
         etcd::EtcdLayout,
         live::LiveNode,
+        op::Late,
         plan::{Change, Verdict},
     },
     shell,
@@ -25,6 +26,10 @@ pub(super) fn judge(context: &Context<'_>) -> Verdict {
         None => "the cluster has no Node object for it".to_owned(),
         // An unfinished init has its own repair.
         Some(node) if context.node.is_control_plane() && !node.is_control_plane() && live.coredns.is_some() => {
+            if stale_address(context, node).is_none() {
+                let diff = vec!["~ its Node object gets the labels and the taint of a control plane".to_owned()];
+                return op::change(diff, vec![op::node("node.mark", "mark the control plane", mark(context), 300)]);
+            }
             "its Node object doesn't mark it as a control plane".to_owned()
         }
         Some(node) => match stale_address(context, node) {
@@ -34,14 +39,18 @@ pub(super) fn judge(context: &Context<'_>) -> Verdict {
             None => return Verdict::Satisfied,
         },
     };
+    let is_locked_out = certificates::lost_credentials(context.spec, context.node, context.seen).is_some();
+    let (credentials, inputs) =
+        if is_locked_out { (join::kubelet_credentials(), vec![Late::KubeletClient]) } else { Default::default() };
     let script = [
+        credentials + "\n",
         shell::function("kb_forget_subnet", &restore::forget_subnet()),
         shell::function("kb_mark", &mark(context)),
         shell::file(include_str!("register/again.sh"), &[("kb_node", &context.node.name)]),
     ];
     Verdict::Change(Change {
         diff: vec![format!("~ {why}: it registers again")],
-        ops: vec![op::node("node.register", "register the node again", script.concat(), REGISTER_S)],
+        ops: vec![op::node_with("node.register", "register the node again", script.concat(), REGISTER_S, inputs)],
         disrupts: Some("its pods restart, except static pods".to_owned()),
     })
 }
@@ -50,10 +59,8 @@ fn mark(context: &Context<'_>) -> String {
     if !context.node.is_control_plane() {
         return ":".to_owned();
     }
-    let socket = context.spec.runtime_of(context.node).cri_socket().to_string();
-    let socket = if context.spec.kubernetes().has_runtime_flag() { socket } else { String::new() };
-    let mark = shell::file(include_str!("register/mark.sh"), &[("kb_socket", &socket)]);
-    [renew::no_token() + &init::config_file(context), mark].join("\n")
+    let mark = r#"kb_quietly kubeadm init phase mark-control-plane --config "$KB_IN/kubeadm.yaml""#;
+    [&(renew::no_token() + &init::config_file(context)), mark].join("\n")
 }
 
 /// The address of the pods' bridge, if it's outside the node's subnet. No pod starts then.
@@ -89,7 +96,6 @@ mod tests {
     use super::*;
     use crate::{
         model::facts::Link,
-        node::join,
         step::testing::{World, change, kinds, reason},
     };
 
@@ -103,7 +109,7 @@ mod tests {
         world.file(kubelet::CONFIG, "");
         assert!(matches!(world.judge("cp2", join::judge), Verdict::Satisfied));
         node(&mut world, "cp2").labels.clear();
-        assert_eq!(kinds(&change(world.judge("cp2", join::judge))), ["node.register"]);
+        assert_eq!(kinds(&change(world.judge("cp2", join::judge))), ["node.mark"]);
         world.live_mut().nodes.retain(|name, _| name.as_str() != "cp2");
         assert_eq!(kinds(&change(world.judge("cp2", join::judge))), ["node.register"]);
         assert!(matches!(world.judge("cp2", crate::node::promote::judge), Verdict::Satisfied));

@@ -8,7 +8,8 @@ use crate::{
         facts::Link,
         mode::Mode,
         net::Cidr,
-        observe::{ContentRead, Read},
+        observe::{ContentRead, Read, Seen},
+        op::Op,
         plan::{Change, Verdict},
         step::{Content, File, Service, ServiceState, Watch},
     },
@@ -43,13 +44,26 @@ pub fn judge_free(context: &Context<'_>) -> Verdict {
     }
     let is_control_plane = |name| context.spec.node(name).is_some_and(|node| node.is_control_plane());
     let is_held = context.facts.iter().any(|(name, facts)| is_control_plane(name) && facts.has_address(&ip));
-    let is_configured = context.seen.text(CONFIG_PATH).is_some_and(|text| text.contains(&format!(" {ip}/")));
-    if is_held || is_configured {
+    if is_held || is_configured(context.seen, ip) {
         return Verdict::Satisfied;
     }
     let script =
         shell::file(include_str!("virtual_ip/free.sh"), &[("kb_ip", &ip), ("kb_address", &SocketAddr::new(ip, 9))]);
     Verdict::Probe(vec![op::node("probe.virtual-ip", format!("check that {ip} is free"), script, 30)])
+}
+
+/// Whether the node's keepalived is set up for this address.
+pub fn is_configured(seen: &Seen, ip: IpAddr) -> bool {
+    seen.text(CONFIG_PATH).is_some_and(|text| text.contains(&format!(" {ip}/")))
+}
+
+/// The node gives the address up, and doesn't take it again.
+pub fn stop() -> Op {
+    op::node("virtual-ip.stop", "stop keepalived", disable(), op::QUICK_S)
+}
+
+fn disable() -> String {
+    format!("if [ -e {UNIT_PATH} ]; then systemctl -q disable --now {UNIT}; fi")
 }
 
 pub fn judge(context: &Context<'_>) -> Verdict {
@@ -118,7 +132,7 @@ fn removal(context: &Context<'_>) -> Verdict {
         return Verdict::Satisfied;
     }
     let script = [
-        format!("if [ -e {UNIT_PATH} ]; then systemctl -q disable --now {UNIT}; fi"),
+        disable(),
         format!("rm -f {} {}/{UNIT}", PATHS.join(" "), write::STAMPS),
         "systemctl daemon-reload".to_owned(),
     ];

@@ -15,7 +15,7 @@ use crate::{
     model::{
         name::NodeName,
         observe::{Observation, Seen},
-        plan::{Change, Notice, Plan, Refusal, Verdict},
+        plan::{Change, Extent, Notice, Plan, Refusal, Verdict},
         step::{Step, StepKind},
     },
     node::{patch, reboot::When},
@@ -50,7 +50,9 @@ pub fn build(machines: &Machines<'_>, confirmed: Option<&BTreeMap<NodeName, Obse
         }
         job(machines, context, &updates, &boot)
     };
-    machines.plan(job, None, None)
+    let is_unknown = |name: &NodeName| matches!(machines.input.observations.get(name), Some(Observation::Seen(seen)) if updates::of(seen).is_ok_and(|it| it.unknown));
+    let extent = if machines.chosen.iter().any(is_unknown) { Extent::Postpones } else { Extent::Whole };
+    Plan { extent, ..machines.plan(job, None, None) }
 }
 
 fn offered(context: &Context<'_>, held: &[&str]) -> Result<Updates, Refusal> {
@@ -70,7 +72,7 @@ fn offered(context: &Context<'_>, held: &[&str]) -> Result<Updates, Refusal> {
 
 fn keep_confirmed(updates: &mut Updates, boot: &mut Boot, before: &Seen) {
     let planned = updates::of(before).unwrap_or_default();
-    updates.packages.retain(|update| planned.packages.contains(update));
+    updates.packages.retain(|update| planned.unknown || planned.packages.contains(update));
     // If a reboot didn't help, another one won't.
     if !boot::of(before).is_some_and(|old| old.id == boot.id && !old.reasons.is_empty()) {
         boot.reasons.clear();
@@ -80,7 +82,8 @@ fn keep_confirmed(updates: &mut Updates, boot: &mut Boot, before: &Seen) {
 fn job(machines: &Machines<'_>, context: &Context<'_>, updates: &Updates, boot: &Boot) -> Job {
     let (mut job, packages) = (Job { notices: notices(context, updates), ..Job::default() }, &updates.packages);
     let installs = !packages.is_empty() || updates.unfinished;
-    if !packages.is_empty() {
+    // Before apt downloads anything, it wants an interrupted installation finished, which may restart services.
+    if !packages.is_empty() && !updates.unfinished {
         job.prepare.push(runs("patch.fetch", "its updates are downloaded", vec![patch::fetch(packages)]));
     }
     let unfinished = updates.unfinished.then(|| "~ finish an interrupted installation".to_owned());

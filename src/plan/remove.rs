@@ -95,6 +95,7 @@ pub fn leaving_steps(spec: &ClusterSpec, purge: bool) -> Vec<Step> {
 /// Makes the plan.
 pub fn remove(leaving: &Leaving<'_>) -> Plan {
     let mut plan = build(leaving.input);
+    keep_virtual_ip(&mut plan, leaving.input);
     let view = View::of(leaving);
     let mut chain = Chain { owner: Owner::Node(leaving.node.name.clone()), items: view.items() };
     // No proxy may use an API server that is about to stop. An etcd member that takes the leaving one's place joins
@@ -130,6 +131,18 @@ pub fn remove(leaving: &Leaving<'_>) -> Plan {
     plan.notices.retain(|notice| notice.node.is_some() && notice.node.as_ref() != Some(&leaving.node.name));
     plan.notices.extend(view.notices());
     plan
+}
+
+/// A removal only changes keepalived's peers. Adding, changing or removing the address is left to `up`, which checks it first.
+fn keep_virtual_ip(plan: &mut Plan, input: &Input<'_>) {
+    for chain in &mut plan.chains {
+        let Owner::Node(name) = &chain.owner else { continue };
+        let Some(Observation::Seen(seen)) = input.observations.get(name) else { continue };
+        if !input.spec.endpoint.virtual_ip.is_some_and(|ip| node::virtual_ip::is_configured(seen, ip)) {
+            let items = chain.items.iter_mut().filter(|item| item.step.as_str() == "endpoint.virtual-ip");
+            items.for_each(|item| item.verdict = Verdict::Satisfied);
+        }
+    }
 }
 
 /// The nodes whose etcd member joins or leaves only after the leaving one is removed. Their items wait for that.
@@ -219,6 +232,7 @@ impl<'a> View<'a> {
             return items;
         }
         items.extend(volumes::refusal(self));
+        items.extend(self.virtual_ip());
         items.push(item("remove.cordon", "no new pods", self.cordon()));
         items.push(item("remove.drain", "its pods run elsewhere", self.drain()));
         if self.holds_member() {
@@ -241,6 +255,14 @@ impl<'a> View<'a> {
     /// A control plane, or the worker with etcd's witness.
     fn holds_member(&self) -> bool {
         self.leaving.node.is_control_plane() || self.member.is_some()
+    }
+
+    /// The other control planes stop listening to this one, so both sides would take the address.
+    fn virtual_ip(&self) -> Option<Item> {
+        let serves = self.seen?.facts.kubernetes.has_manifest("kube-apiserver.yaml");
+        let ip = self.leaving.input.spec.endpoint.virtual_ip.filter(|_| serves)?;
+        let stop = change([format!("- keepalived for {ip}")], [node::virtual_ip::stop()], None);
+        Some(item("remove.virtual-ip", "it doesn't take the virtual IP", stop))
     }
 
     fn cordon(&self) -> Verdict {

@@ -26,7 +26,8 @@ impl Turns {
         if self.current.as_ref() != Some(&gate) {
             self.previous = self.current.replace(gate.clone());
         }
-        items[first].waits.extend(self.previous.clone());
+        let previous = self.previous.clone().filter(|gate| !items[first].waits.contains(gate));
+        items[first].waits.extend(previous);
         items[first..=last].iter_mut().for_each(|item| item.turn = Some(gate.clone()));
         items[last].opens.add(gate);
     }

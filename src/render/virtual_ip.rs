@@ -26,11 +26,12 @@ pub fn own_ip(node: &NodeSpec, ip: IpAddr) -> Option<IpAddr> {
 /// only to the other control planes, so another router with the same id in the subnet does no harm.
 pub fn config(spec: &ClusterSpec, node: &NodeSpec, ip: IpAddr, link: &str) -> String {
     let others = spec.control_planes().filter(|other| other.name != node.name).filter_map(|other| own_ip(other, ip));
-    let peers: String = others.map(|peer| format!("        {peer}\n")).collect();
-    let unicast = match own_ip(node, ip).filter(|_| !peers.is_empty()) {
-        Some(own) => format!("    unicast_src_ip {own}\n    check_unicast_src\n    unicast_peer {{\n{peers}    }}\n"),
-        None => String::new(),
-    };
+    let mut peers: String = others.map(|peer| format!("        {peer}\n")).collect();
+    if peers.is_empty() {
+        // Without a peer, keepalived uses multicast, and would obey other routers with its id. Nobody has these addresses.
+        peers = format!("        {}\n", if ip.is_ipv4() { "192.0.2.1" } else { "100::1" });
+    }
+    let source = own_ip(node, ip).map(|own| format!("    unicast_src_ip {own}\n")).unwrap_or_default();
     let (id, bits) = match ip {
         IpAddr::V4(ip) => (ip.octets()[3].max(1), 32),
         IpAddr::V6(ip) => (ip.octets()[15].max(1), 128),
@@ -59,7 +60,10 @@ vrrp_instance api {{
     virtual_router_id {id}
     priority 100
     advert_int 0.5
-{unicast}    virtual_ipaddress {{
+{source}    check_unicast_src
+    unicast_peer {{
+{peers}    }}
+    virtual_ipaddress {{
         {ip}/{bits}
     }}
     track_script {{
@@ -74,7 +78,7 @@ vrrp_instance api {{
 pub fn check() -> String {
     let ready =
         format!("curl -q -fsk --noproxy '*' --max-time 3 -o /dev/null https://127.0.0.1:{API_SERVER_PORT}/readyz");
-    format!("{HEADER}[ ! -e {AWAY} ] && exec {ready}\n")
+    format!("{HEADER}[ ! -e {AWAY} ] && exec {ready}") + "\n"
 }
 
 /// The unit. It has its own files for process ids, so that the package's unit can run beside it. A keepalived that is killed

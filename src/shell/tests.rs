@@ -63,7 +63,7 @@ fn no_script_flushes_all_file_systems() {
 
 /// Whatever changes packages needs a lock, which unattended upgrades can have for a long time.
 fn fails_on_a_lock(line: &str) -> bool {
-    const READS: [&str; 4] = ["showhold", "--print-architecture", "--compare-versions", "--version"];
+    const READS: [&str; 5] = ["showhold", "--audit", "--print-architecture", "--compare-versions", "--version"];
     let mut all = ["apt-get", "apt-mark", "dpkg"].into_iter().flat_map(|program| calls(line, program));
     all.any(|arguments| !READS.iter().any(|read| arguments.starts_with(read)))
 }
@@ -77,9 +77,10 @@ fn no_script_fails_on_a_lock_of_apt() {
         assert!(!fails_on_a_lock(line), "{line}");
     }
     let found = breaking(fails_on_a_lock);
-    // The one call that kb_apt and kb_update repeat, and one with its own lists, which nobody else locks.
+    // The one call that kb_apt and kb_update repeat, and those with their own lists, which nobody else locks.
     let mut files: Vec<&str> = found.iter().filter_map(|call| call.split(':').next()).collect();
     files.sort_unstable();
-    let is_ours = files == ["src/step/apt/functions.sh", "src/step/repository/trial.sh"];
+    files.dedup_by(|one, other| one == other && one.starts_with("src/facts/"));
+    let is_ours = files == ["src/facts/updates/read.sh", "src/step/apt/functions.sh", "src/step/repository/trial.sh"];
     assert!(is_ours, "use the functions of step/apt/functions.sh:\n{}", found.join("\n"));
 }

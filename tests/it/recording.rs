@@ -91,7 +91,11 @@ impl Recording {
             steps.insert(node.name.clone(), expand::node_steps(&playbook, &wanted, node));
         }
         let answer = match &self.api {
-            Some(answers) => answers.replay(&wanted).await.unwrap_or_else(|path| panic!("{path} wasn't recorded")),
+            Some(answers) => {
+                let mut answers = answers.clone();
+                answers.0.entry(COREFILE.to_owned()).or_insert_with(|| failure(404, "NotFound"));
+                answers.replay(&wanted).await.unwrap_or_else(|path| panic!("{path} wasn't recorded"))
+            }
             None => Answer::NotAsked,
         };
         let cluster = api::classify(&Sight::all(&wanted, &observations), answer);
@@ -117,6 +121,9 @@ impl Recording {
         text
     }
 }
+
+/// Recordings may lack this. Their inventories have no `[coredns]`, so their plans don't depend on it.
+const COREFILE: &str = "/api/v1/namespaces/kube-system/configmaps/coredns";
 
 fn spec(inventory: &str) -> ClusterSpec {
     inventory::parse("inventory.toml", inventory, &Places::default()).expect("a valid inventory")

@@ -19,7 +19,8 @@ use serde_json::Value;
 use crate::kbootstrap::{folder, run, run_in, run_with};
 
 /// What was removed on purpose. The changelog's upgrade steps say why.
-const REMOVED: [&str; 2] = ["id renew.tokens", "id rotate.tokens"];
+const REMOVED: [&str; 4] =
+    ["id renew.tokens", "id rotate.tokens", "id upgrade.budgets", "id upgrade.disruption-budgets"];
 
 /// Besides those in `ui/json`, these files have types that are printed or stored as JSON.
 const WITH_JSON: [&str; 4] = ["model/backup.rs", "model/event.rs", "model/facts.rs", "model/plan.rs"];
@@ -108,6 +109,10 @@ fn words(file: &str, code: &str, all: &mut BTreeSet<String>) {
         if word.split_once('.').is_some_and(|(plan, _)| PLANS.contains(&plan)) {
             all.extend((file.starts_with("plan/") || file == "model/former.rs").then(|| format!("id {word}")));
         }
+    }
+    // The rolling engine puts the command's prefix before these.
+    for pair in pieces.windows(2).filter(|pair| file.starts_with("plan/roll/") && pair[0].ends_with(".id(")) {
+        all.extend(["upgrade", "patch", "reboot"].map(|command| format!("id {command}.{}", pair[1])));
     }
     for pair in pieces.windows(2).filter(|_| file == "playbook/fields.rs") {
         let lists = [(", Assert::", "assert"), (", Action::", "action")];

@@ -11,11 +11,11 @@ use ::kube::api::Api;
 use ::kube::runtime::watcher::{self, watcher};
 use ::kube::runtime::{WatchStreamExt, watcher::Config};
 use futures::{FutureExt, StreamExt};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{ActionError, controllers, cordon, session::Session, waiting::Waiting};
-use crate::api::node_pods;
 use crate::api::partial::Pod;
+use crate::api::{KubeError, admission::dead_webhooks, node_pods};
 use crate::model::drain::{DrainPolicy, Fate, NodePod, OnBlocked};
 use crate::model::name::NodeName;
 
@@ -27,16 +27,17 @@ const FORCED: Duration = Duration::from_secs(120);
 const MOST: usize = 20;
 
 /// Evicts all pods that can be evicted, and waits until they are gone. If that fails, uncordons the node if kbootstrap
-/// cordoned it, and says in which state it is.
+/// cordoned it, and says in which state it is. `image` is that of test pods.
 pub(super) async fn drain(
     session: &Session,
+    image: &str,
     node: &NodeName,
     returns: bool,
     policy: DrainPolicy,
     until: Instant,
     waiting: Waiting<'_>,
 ) -> Result<Vec<String>, ActionError> {
-    let mut error = match empty(session, node, returns, policy, until, waiting).await {
+    let mut error = match empty(session, image, node, returns, policy, until, waiting).await {
         Ok(remarks) => return Ok(remarks),
         Err(error) => error,
     };
@@ -51,6 +52,7 @@ pub(super) async fn drain(
 
 async fn empty(
     session: &Session,
+    image: &str,
     node: &NodeName,
     returns: bool,
     policy: DrainPolicy,
@@ -60,9 +62,13 @@ async fn empty(
     let what = format!("drain node {node}");
     let mut changes: Option<Changes> = None;
     let (mut remarks, mut evicted, mut is_forced) = (Vec::new(), BTreeSet::new(), false);
+    let mut first: Option<BTreeSet<String>> = None;
     loop {
         let pods = session.call(|client| async move { node_pods(&client, node).await }).await;
-        let pods = pods.map_err(ActionError::of(&what))?;
+        let mut pods = pods.map_err(ActionError::of(&what))?;
+        // The replacement of a pod that tolerates the cordon may start here again, however often it's evicted.
+        let first = first.get_or_insert_with(|| pods.iter().map(|pod| pod.uid.clone()).collect());
+        let newcomers: Vec<NodePod> = pods.extract_if(.., |pod| !first.contains(&pod.uid)).collect();
         if let Some(losing) = policy.unaccepted(&pods, returns) {
             let cause = format!("{} of its pods would lose data or not come back", losing.pods.len());
             return Err(ActionError::new(&what, cause).details(losing.pods.into_iter().take(MOST)).hint(losing.hint));
@@ -73,9 +79,20 @@ async fn empty(
         if leaving.is_empty() || is_late && is_forced {
             remarks.insert(0, format!("{} pods evicted", evicted.len()));
             remarks.extend(lingering.into_iter().chain(leaving).map(terminating));
+            let back = newcomers.iter().filter(|pod| pod.fate(returns) != Fate::Stays);
+            remarks.extend(back.map(|pod| format!("{pod}: it has started here despite the cordon, and stays")));
             return Ok(remarks);
         }
         let is_first_attempt = changes.is_none();
+        if is_first_attempt && returns {
+            let dead = wait_for_webhooks(session, image, &leaving, until, &mut waiting)
+                .await
+                .map_err(ActionError::of(&what))?;
+            if let Some(why) = dead.filter(|_| policy.on_blocked == OnBlocked::Abort) {
+                let error = ActionError::new(&what, "its pods couldn't be created again").details([why]);
+                return Err(error.hint("repair that webhook, then run the same command again"));
+            }
+        }
         if is_first_attempt && !controllers::wait(session, until).await.map_err(ActionError::of(&what))? {
             // Replacing a node may be what repairs the cluster.
             tracing::warn!("no controller manager leads, so Services may still use the pods that leave {node}");
@@ -101,13 +118,33 @@ async fn empty(
     }
 }
 
+/// Waits until the namespaces of these pods accept new ones: an earlier drain may have evicted a webhook's only pod. Returns the
+/// reason if the time is up first.
+async fn wait_for_webhooks(
+    session: &Session,
+    image: &str,
+    pods: &[&NodePod],
+    until: Instant,
+    waiting: &mut Waiting<'_>,
+) -> Result<Option<String>, KubeError> {
+    let namespaces: BTreeSet<String> = pods.iter().filter(|pod| !pod.going).map(|pod| pod.namespace.clone()).collect();
+    loop {
+        let dead = dead_webhooks(&session.client().await?, namespaces.clone(), image).await.into_values().next();
+        if dead.is_none() || Instant::now() >= until {
+            return Ok(dead);
+        }
+        waiting.still(dead);
+        sleep(RETRY).await;
+    }
+}
+
 /// Whether only finalizers keep a pod in the API. It doesn't need its node any more.
 fn lingers(pod: &NodePod) -> bool {
     pod.going && pod.ended && !pod.finalizers.is_empty()
 }
 
 fn terminating(pod: &NodePod) -> String {
-    let state = if pod.ended { "its containers have ended" } else { "still terminating" };
+    let state = if pod.ended { "its containers have stopped" } else { "still terminating" };
     match pod.finalizers.as_slice() {
         [] => format!("{pod}: {state}"),
         names => format!("{pod}: {state}; it has the finalizer {}", names.join(", ")),

@@ -76,6 +76,8 @@ pub struct Setup {
     pub identity: Option<ClusterIdentity>,
     /// The DaemonSets that were broken before the run.
     pub excused: Excused,
+    /// The image of test pods.
+    pub test_image: String,
     /// The operator's file with the secret key of the S3 account for backups.
     pub s3_key: Option<PathBuf>,
     /// The mirrors, with the operator's file with their logins.
@@ -136,8 +138,8 @@ impl Actions {
     }
 
     /// Runs test pods on these nodes once, which check DNS and connections to each other, and removes them.
-    pub async fn probe(&self, nodes: &[NodeName], image: &str) -> Condition {
-        probe::probe(&self.session, nodes, image).await
+    pub async fn probe(&self, nodes: &[NodeName]) -> Condition {
+        probe::probe(&self.session, nodes, &self.setup.test_image).await
     }
 
     /// Runs an API op within a time limit, and returns remarks for the operator. Progress messages go to `tell`. Ops
@@ -157,7 +159,7 @@ impl Actions {
             }
             ClusterOp::Cordon { node } => cordon::cordon(&self.session, node).await,
             ClusterOp::Drain { node, returns, policy } => {
-                drain::drain(&self.session, node, *returns, *policy, until, waiting).await
+                drain::drain(&self.session, &self.setup.test_image, node, *returns, *policy, until, waiting).await
             }
             ClusterOp::Uncordon { node } => cordon::uncordon(&self.session, node).await,
             ClusterOp::MoveEtcdLeader { from } => etcd::move_leader(&self.session, from, until).await,

@@ -22,7 +22,8 @@ async fn run(cluster: &Simulation, task: Task, nodes: &[&str]) -> Result<ExitSta
 
 /// The drains, installations and reboots since the last call.
 fn turns(cluster: &Simulation) -> Vec<String> {
-    let is_turn = |line: &String| ["drain ", "uncordon ", " reboots", ".updates"].iter().any(|part| line.contains(part));
+    let is_turn =
+        |line: &String| ["drain ", "uncordon ", " reboots", ".updates"].iter().any(|part| line.contains(part));
     cluster.done().0.into_iter().filter(is_turn).collect()
 }
 
@@ -59,7 +60,10 @@ async fn run_stops_at_a_node_that_does_not_come_back_and_resumes_there() {
 async fn no_member_reboots_while_another_is_down_but_workers_do() {
     let cluster = Simulation::new();
     cluster.state().power_off("10.0.0.13");
-    cluster.assert_refused(run(&cluster, Task::Reboot, &["cp1"]).await, "cp3 doesn't answer, so no other etcd member may stop");
+    cluster.assert_refused(
+        run(&cluster, Task::Reboot, &["cp1"]).await,
+        "cp3 doesn't answer, so no other etcd member may stop",
+    );
     assert_eq!(run(&cluster, Task::Reboot, &["w1"]).await.unwrap(), ExitStatus::Done);
     assert_eq!(turns(&cluster), turn("w1"));
 }
@@ -78,7 +82,10 @@ async fn patch_drains_only_for_updates_and_reboots_only_where_needed() {
     cluster.state().says("10.0.0.21", updates::ASKED, "Inst vim [1] (2 lab [all])\n");
     cluster.state().says("10.0.0.22", boot::ASKED, &format!("{:036}\npackages ask for it\n", 0));
     assert_eq!(run(&cluster, PATCH, &ALL).await.unwrap(), ExitStatus::Done);
-    assert_eq!(turns(&cluster), [&["drain w1", "w1 patch.updates", "uncordon w1"].map(String::from)[..], &turn("w2")].concat());
+    assert_eq!(
+        turns(&cluster),
+        [&["drain w1", "w1 patch.updates", "uncordon w1"].map(String::from)[..], &turn("w2")].concat()
+    );
     assert_eq!(run(&cluster, PATCH, &ALL).await.unwrap(), ExitStatus::Done);
     assert_eq!(turns(&cluster), [""; 0]);
 

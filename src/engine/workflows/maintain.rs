@@ -7,6 +7,7 @@ use crate::{
     error::ExitStatus,
     facts::{boot, updates},
     model::{
+        live::Cluster,
         name::NodeName,
         observe::Observation,
         plan::Plan,
@@ -15,7 +16,7 @@ use crate::{
     },
     plan::{
         Scope, patch, reboot,
-        roll::{Machines, Roll},
+        roll::{self, Machines, Roll},
     },
 };
 
@@ -67,6 +68,9 @@ impl Workflow for Maintenance<'_> {
             Task::Reboot => ("reboot nodes", "reboot."),
             Task::Patch { .. } => ("patch nodes", "patch."),
         };
+        if let Cluster::Unknown { reason } = &survey.cluster {
+            return Ok(roll::unknown_state(prefix, reason));
+        }
         let (live, rolling) = change.desired.running(survey, verb).await?;
         let roll = Roll { spec: &survey.spec, live, rolling: &rolling, terms: *terms, prefix };
         let input = change.desired.input(survey);

@@ -22,7 +22,7 @@ Dir::Cache::pkgcache "$kb_work/pkgcache.bin";
 Dir::Cache::srcpkgcache "$kb_work/srcpkgcache.bin";
 CONF
 timeout -k 10 240 apt-get -c "$kb_work/apt.conf" -q --error-on=any -o Acquire::Retries=1 update > "$kb_work/log" 2>&1 ||
-  echo "stale $(grep -m 1 '^E: ' "$kb_work/log" || echo 'apt-get update has failed')"
+  echo "stale $(grep -m 1 '^E: ' "$kb_work/log" || echo 'the download has failed')"
 
 # After an interrupted installation, apt may be unable to tell more until that is finished.
 kb_unfinished=$(dpkg-query -W -f '${db:Status-Status}\n' | grep -vxE 'installed|not-installed|config-files')

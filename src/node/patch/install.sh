@@ -1,6 +1,7 @@
 # Installs or downloads updates. $kb_updates has a line for each: name and version. Expects `apt::FUNCTIONS`.
 #
-# New packages aren't named, so that apt marks them as installed automatically, and can remove old kernels later.
+# New packages aren't named, so that apt marks them as installed automatically, and can remove old kernels later. With
+# --mark-auto, the named ones keep their mark.
 kb_patch() {
   local kb_wanted
   # Unattended upgrades may have installed some in the meantime, or even newer versions.
@@ -9,9 +10,11 @@ kb_patch() {
     if [ -n "$kb_old" ] && dpkg --compare-versions "$kb_old" lt "$kb_new"; then echo "$kb_name=$kb_new"; fi
   done)
   # shellcheck disable=SC2086 # lists of words
-  kb_unlocked kb_apt_once "$kb_limit" install --only-upgrade --no-remove $kb_options $kb_wanted
+  kb_unlocked kb_apt_once "$kb_limit" install --only-upgrade --mark-auto --no-remove $kb_options $kb_wanted
 }
 
 set -f
-[ -z "$kb_options" ] || kb_lists
+if [ -n "$kb_options" ] || [ -n "$(dpkg --audit 2>&1)" ]; then kb_lists; fi
+# apt leaves pending triggers alone. If this fails, kb_twice repairs more.
+[ -n "$kb_options" ] || kb_configure || :
 kb_twice kb_patch

@@ -4,9 +4,9 @@
 sleep 2
 if [ -e /etc/kubernetes/manifests/kube-apiserver.yaml ]; then
   # An API server that ends while etcd and the network still run removes itself from the Service `kubernetes`. Otherwise,
-  # pods try its address until its lease has expired.
+  # pods try its address until its lease has expired. It serves for ten more seconds, and then finishes open requests.
   systemctl stop kubelet.service
-  crictl ps -q --name '^kube-apiserver$' | xargs -r crictl -t 20s stop -t 5
+  crictl ps -q --name '^kube-apiserver$' | xargs -r crictl -t 30s stop -t 15
 fi
 if systemctl reboot; then
   # Until systemd stops it, this unit tells other runs that the machine is going down.

@@ -57,12 +57,13 @@ pub fn upgrade(verb: Verb, etcd: Etcd, context: &Context<'_>) -> Op {
     let patch = render::coredns::patch(context.spec).filter(|_| takes_patch);
     let policies = if context.node.is_control_plane() { policies::write(context.spec) } else { String::new() };
     let socket = context.spec.runtime_of(context.node).cri_socket().to_string();
-    let socket = if target(context).minor() > 34 { socket } else { String::new() };
     let upgrade = shell::file(
         include_str!("kubeadm.sh"),
         &[
             ("kb_verb", &word),
             ("kb_socket", &socket),
+            ("kb_minor", &target(context).minor()),
+            ("kb_node", &context.node.name),
             ("kb_coredns_patch", &patch.map(|patch| patch.to_string()).unwrap_or_default()),
             ("kb_tag", &tag),
             ("kb_same_etcd", &same_etcd),

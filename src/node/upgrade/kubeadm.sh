@@ -9,9 +9,14 @@ kb_write "$kb_stamp" 644 root:root echo "$kb_tag $kb_begun"
 
 # kubeadm 1.34 creates this file, but a worker may skip that version. Later ones would guess the container runtime
 # (`GetNodeRegistration` in cmd/kubeadm/app/util/config/cluster.go).
-if [ -n "$kb_socket" ] && [ ! -e /var/lib/kubelet/instance-config.yaml ]; then
+if [ "$kb_minor" -gt 34 ] && [ ! -e /var/lib/kubelet/instance-config.yaml ]; then
   kb_write /var/lib/kubelet/instance-config.yaml 644 root:root printf '%s\n' 'apiVersion: kubelet.config.k8s.io/v1beta1' \
     'kind: KubeletConfiguration' "containerRuntimeEndpoint: $kb_socket"
+fi
+# Earlier ones read it from this annotation, which a Node object lacks if it was deleted and registered again.
+if [ "$kb_minor" -le 34 ] && [ ! -e /var/lib/kubelet/instance-config.yaml ]; then
+  kubectl --kubeconfig /etc/kubernetes/kubelet.conf --request-timeout 10s annotate node "$kb_node" \
+    "kubeadm.alpha.kubernetes.io/cri-socket=$kb_socket" > /dev/null 2>&1 || :
 fi
 
 set -- --ignore-preflight-errors="$kb_ignored"

@@ -140,7 +140,8 @@ impl Order<'_> {
     }
 
     /// Only one control plane at a time is promoted or disrupted. The witness joins or leaves after them. Workers'
-    /// kubelets change last, one at a time, because their pods are briefly not ready. If kubelet doesn't start with a setting, the run ends on the first control plane.
+    /// kubelets change last, one at a time, because their pods are briefly not ready. If kubelet doesn't start with a
+    /// setting, the run ends on the first control plane.
     ///
     /// Workers restart their services one at a time too, after the running control planes. Not after those that join: these
     /// may wait for the pod network, which waits until workers have its images.

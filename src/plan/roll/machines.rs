@@ -7,6 +7,7 @@ use crate::{
     cluster,
     facts::boot::{self, Boot},
     model::{
+        live::LiveNode,
         name::NodeName,
         node::NodeSpec,
         observe::Observation,
@@ -79,7 +80,10 @@ impl Machines<'_> {
             nodes.values_mut().filter_map(Parts::first_change).for_each(|first| first.waits.push(Gate::Recorded));
             items.push(begin);
         }
-        let last = if turning.is_empty() { Vec::new() } else { self.last_steps(&turning, &mut plan.notices) };
+        // An interrupted run may have done everything else.
+        let is_due =
+            !turning.is_empty() || end.is_some() || self.chosen.iter().any(|name| roll.live.untested.contains(name));
+        let last = if is_due { self.last_steps(&turning, &mut plan.notices) } else { Vec::new() };
         items.extend(last.into_iter().chain(end).map(|item| Item { waits: ends.clone(), ..item }));
         for node in &roll.spec.nodes {
             let Some(parts) = nodes.remove(&node.name) else { continue };
@@ -154,13 +158,19 @@ impl Machines<'_> {
         }
         let (drains, mut items) = (changes && self.is_ready(name), Vec::new());
         if changes {
-            items.push(if drains { roll.drain(name) } else { roll.cordon(name) });
-            items.extend(self.before_stop(node));
+            items = self.before_stop(node);
+            // If another control plane is unhealthy, the node keeps its pods. Proxies skip it only after the drain.
+            items.insert(items.len().min(1), if drains { roll.drain(name) } else { roll.cordon(name) });
         }
         items.extend(inside);
-        items.push(runs(&roll.id("healthy"), "this node is healthy", vec![settle_rebooted(roll.spec, name)]));
-        items.extend(node.is_control_plane().then(|| roll.around(node).back()));
-        items.push(roll.uncordon(name));
+        let mut last = vec![runs(&roll.id("healthy"), "this node is healthy", vec![settle_rebooted(roll.spec, name)])];
+        last.extend(node.is_control_plane().then(|| roll.around(node).back()));
+        // If its pods have nowhere else to go, a DaemonSet that needs one of them would wait for the cordon to end.
+        let takes_pods = |(other, it): (&NodeName, &LiveNode)| {
+            other != name && it.ready && !it.unschedulable && it.taints.is_empty()
+        };
+        last.insert(if roll.live.nodes.iter().any(takes_pods) { last.len() } else { 0 }, roll.uncordon(name));
+        items.extend(last);
         Parts { prepare, node: items, drains, ..Parts::default() }
     }
 

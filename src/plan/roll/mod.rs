@@ -4,7 +4,7 @@
 //! every node   downloads and other preparations; etcd's members one at a time
 //! ── Prepared ──
 //! each control plane, one at a time ── Rolled(node) ──
-//!     drain; others healthy; leadership moved; proxies diverted; the change; node healthy; proxies back; uncordon
+//!     others healthy; drain; leadership moved; proxies diverted; the change; node healthy; proxies back; uncordon
 //! workers, in batches ── Batch(n) ──
 //!     drain; the change; node healthy; uncordon
 //! cluster      CoreDNS on two nodes, health check
@@ -18,7 +18,7 @@ pub use checks::member_fault;
 pub use machines::{Job, Machines};
 pub use turns::{Nodes, Parts, take_turns};
 
-use super::{away::Away, item, runs};
+use super::{away::Away, checked, item, runs};
 use crate::{
     model::{
         cluster::ClusterSpec,
@@ -26,7 +26,7 @@ use crate::{
         name::NodeName,
         node::NodeSpec,
         op::{ClusterOp, Op},
-        plan::{Change, Item, Verdict},
+        plan::{Chain, Change, Item, Owner, Plan, Refusal, Verdict},
         rolling::{RollTerms, Rolling},
     },
     step::op,
@@ -87,6 +87,16 @@ impl<'a> Roll<'a> {
             op::cluster("node.uncordon", format!("uncordon {node}"), ClusterOp::Uncordon { node: node.clone() }, 60);
         runs(&self.id("uncordon"), "it accepts pods again", vec![op])
     }
+}
+
+/// The plan while the cluster doesn't answer. The run tries again for a while, because its only control plane may be booting.
+pub fn unknown_state(prefix: &str, reason: &str) -> Plan {
+    let refusal = Refusal::unknown_state(
+        format!("the cluster's state is unknown: {reason}"),
+        "start the control planes, or wait until they have booted; `kbootstrap status` shows them",
+    );
+    let items = vec![checked(&format!("{prefix}cluster"), "the cluster answers", Some(refusal))];
+    Plan { chains: vec![Chain { owner: Owner::Cluster, items }], settling: true, ..Plan::default() }
 }
 
 fn cordon(node: &NodeName) -> Op {

@@ -9,6 +9,7 @@ use crate::{
 const LATER: &[&str] = &[
     "cluster.health-check",
     "endpoint.format",
+    "endpoint.virtual-ip",
     "firewall",
     "firewall.script",
     "firewall.service",
@@ -18,6 +19,7 @@ const LATER: &[&str] = &[
     "os.hostname",
     "os.pod-routes",
     "packages.proxy",
+    "packages.virtual-ip",
     "platform",
     "platform.manifests",
     "preflight.apparmor",
@@ -29,6 +31,7 @@ const LATER: &[&str] = &[
     "preflight.mtu",
     "preflight.networks",
     "preflight.other-kubernetes",
+    "preflight.virtual-ip",
     "runtime.cri-dockerd",
     "runtime.cri-dockerd-own",
     "runtime.cri-dockerd-program",

@@ -86,6 +86,9 @@ kb_lists() {
   : > /var/lib/kbootstrap/stamps/apt-lists
 }
 
+# kb_configure: finishes interrupted installations. Changed configuration files stay, as with kb_apt.
+kb_configure() { kb_unlocked dpkg --force-confdef --force-confold --configure -a; }
+
 # kb_twice COMMAND…: runs a command. If it fails, updates the package lists, completes unfinished installations and runs
 # the command once more. With too little free disk space, nothing is started.
 kb_twice() {
@@ -96,7 +99,7 @@ kb_twice() {
     [ -z "$(ls /var/lib/dpkg/updates)" ] || kb_apt clean || :
     kb_lists
     # dpkg fails if a package needs others that weren't unpacked yet. apt installs them.
-    kb_unlocked dpkg --configure -a ||
+    kb_configure ||
       kb_apt install --fix-broken --no-install-recommends --no-remove --allow-change-held-packages
     "$@"
   }

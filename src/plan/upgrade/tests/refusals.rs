@@ -125,15 +125,22 @@ fn loss_of_local_data_is_refused() {
 #[test]
 fn dead_webhook_is_refused_unless_a_node_was_left_cordoned() {
     let mut world = World::new("1.31.13");
-    let dead = DeadWebhook { namespace: "shop".into(), message: "failed calling webhook".into(), ..DeadWebhook::default() };
+    let dead =
+        DeadWebhook { namespace: "shop".into(), message: "failed calling webhook".into(), ..DeadWebhook::default() };
     world.rolling.dead_webhooks = vec![dead];
     assert_eq!(world.plan().refusals().count(), 0, "none of its pods is evicted");
     world.rolling.dead_webhooks[0].nodes.insert(name("w1"));
-    assert_eq!(world.refused("upgrade.webhooks"), "no pod can be created in the namespace shop: failed calling webhook");
+    assert_eq!(
+        world.refused("upgrade.webhooks"),
+        "no pod can be created in the namespace shop: failed calling webhook"
+    );
     let left = world.live.nodes.get_mut(&name("w2")).unwrap();
     (left.cordoned, left.unschedulable) = (true, true);
     let plan = world.plan();
-    assert!(plan.refusals().count() == 0 && plan.notices.iter().any(|notice| notice.text.contains("failed calling webhook")));
+    assert!(
+        plan.refusals().count() == 0
+            && plan.notices.iter().any(|notice| notice.text.contains("failed calling webhook"))
+    );
 }
 
 #[test]

@@ -8,6 +8,7 @@ mod lab;
 mod recording;
 
 mod acceptance;
+mod by_hand;
 mod catalogue;
 mod certs;
 mod chains;
@@ -28,6 +29,7 @@ mod jump;
 mod locks;
 mod login;
 mod machines;
+mod maintenance;
 mod networks;
 mod nodes;
 mod old_etcd;

@@ -54,8 +54,12 @@ pub fn upgrade_keeps_the_cluster_available(lab: &Lab) {
     let before = fs::read_to_string(&path).expect("the lab has an inventory");
     impossible_upgrades_are_refused(lab);
     lab.start_workload();
-    blocking_pdb_is_reported(lab);
+    lab.put_to_use();
+    plan_names_what_may_block_or_is_lost(lab);
     assert_eq!(fs::read_to_string(&path).expect("an inventory"), before, "nothing was done, and something was written");
+    let before =
+        format!("{before}\n[coredns]\nmemory-limit = \"500Mi\"\nhosts = {{ \"db.corp.example\" = \"10.0.0.7\" }}\n");
+    fs::write(&path, &before).expect("an inventory is written");
     let prober = Prober::with(lab, "w1", &[("service", SERVICE)]);
     let began = Instant::now();
     let runs = upgrade_with_kills(lab);
@@ -138,19 +142,15 @@ fn impossible_upgrades_are_refused(lab: &Lab) {
     assert!(sources.contains("/v1.30/"), "{sources}");
 }
 
-fn blocking_pdb_is_reported(lab: &Lab) {
-    let patch = |least: u32| {
-        let patch = format!("-n rolling patch pdb web --type merge -p '{{\"spec\":{{\"minAvailable\":{least}}}}}'");
-        lab.kubectl("cp1", &patch).success();
-        until("the PodDisruptionBudget is evaluated", Duration::from_secs(30), || {
-            let allowed = lab.kubectl("cp1", "-n rolling get pdb web -o jsonpath={.status.disruptionsAllowed}").stdout;
-            allowed.trim() == (3 - least).to_string()
-        });
-    };
-    patch(3);
+fn plan_names_what_may_block_or_is_lost(lab: &Lab) {
     let planned = upgrade(lab, &["--to", TO, "--plan"]).success();
-    assert!(planned.contains("PodDisruptionBudget rolling/web never allows an eviction of web-"), "{planned}");
-    patch(2);
+    for words in [
+        "PodDisruptionBudget default/db-primary never allows an eviction of db-",
+        "DaemonSet default/agent isn't ready on",
+        "spec.containers[coredns].resources.limits.memory = \"500Mi\"",
+    ] {
+        assert!(planned.contains(words), "{words:?} is missing: {planned}");
+    }
 }
 
 /// Kills the program at each of these moments. The last run must complete.
@@ -196,6 +196,11 @@ fn assert_upgraded(lab: &Lab, before: &str) {
     assert_eq!(images.matches(&format!("/etcd:{ETCD}")).count(), 3, "{images}");
     let old: Vec<&str> = images.split_whitespace().filter(|image| image.contains("v1.30")).collect();
     assert!(old.is_empty(), "{old:?}");
+    let limits = "-n kube-system get replicasets -l k8s-app=kube-dns -o jsonpath='{..limits.memory}'";
+    let limits = lab.kubectl("cp1", limits).success();
+    assert_eq!(limits.matches("170Mi").count(), 1, "only CoreDNS's first pods had kubeadm's limit: {limits}");
+    let lookup = "-n rolling exec deployment/web -- busybox nslookup -type=a db.corp.example.";
+    assert!(lab.kubectl("cp1", lookup).success().contains("10.0.0.7"));
     for node in NODES {
         let held = lab.ssh(node, "apt-mark showhold").success();
         for package in ["kubeadm", "kubectl", "kubelet", "cri-tools", "containerd"] {

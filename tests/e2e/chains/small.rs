@@ -3,7 +3,7 @@
 use crate::lab::{Lab, Shape, Stages, members::Members};
 use crate::restore::Backup;
 use crate::{
-    catalogue, certs, convert, etcd_faults, half_done, old_etcd, platform, refusals, rotate_ca, secrets,
+    catalogue, certs, convert, etcd_faults, half_done, maintenance, old_etcd, platform, refusals, rotate_ca, secrets,
     secrets_at_rest, witness,
 };
 
@@ -19,6 +19,8 @@ fn one_control_plane() {
             secrets::up_leaks_no_secrets(lab);
             assert!(lab.ssh("cp1", "containerd --version").success().contains(" 1.6."));
         })
+        .stage("patch", || maintenance::security_update_reboots_a_worker(lab))
+        .stage("reboot", || maintenance::only_control_plane_reboots(lab))
         .stage("manifests", || platform::a_folder_of_manifests_is_applied_repaired_and_removed(lab))
         .stage("a component", || {
             lab.edit_inventory(|text| format!("{text}\n[platform]\nlocal-storage = true\n"));

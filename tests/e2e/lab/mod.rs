@@ -14,6 +14,7 @@ mod expired;
 mod faults;
 mod formed;
 mod health;
+mod in_use;
 mod key;
 pub mod kills;
 pub mod members;

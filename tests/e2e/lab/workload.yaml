@@ -24,6 +24,7 @@ spec:
           image: registry.k8s.io/e2e-test-images/agnhost:2.47
           # Keep responding while proxies learn about the shutdown, as every service should.
           args: [netexec, --http-port=8080, --udp-port=-1, --delay-shutdown=8]
+          resources: { limits: { memory: 128Mi } }
           readinessProbe: { httpGet: { path: /, port: 8080 }, periodSeconds: 1 }
 ---
 apiVersion: v1

@@ -32,6 +32,7 @@ pub fn config(spec: &ClusterSpec, node: &NodeSpec, ip: IpAddr, link: &str) -> St
         peers = format!("        {}\n", if ip.is_ipv4() { "192.0.2.1" } else { "100::1" });
     }
     let source = own_ip(node, ip).map(|own| format!("    unicast_src_ip {own}\n")).unwrap_or_default();
+    let priority = priority(spec, node);
     let (id, bits) = match ip {
         IpAddr::V4(ip) => (ip.octets()[3].max(1), 32),
         IpAddr::V6(ip) => (ip.octets()[15].max(1), 128),
@@ -58,8 +59,10 @@ vrrp_instance api {{
     nopreempt
     interface {link}
     virtual_router_id {id}
-    priority 100
+    priority {priority}
     advert_int 0.5
+    garp_master_delay 1
+    garp_lower_prio_delay 1
 {source}    check_unicast_src
     unicast_peer {{
 {peers}    }}
@@ -72,6 +75,13 @@ vrrp_instance api {{
 }}
 "
     )
+}
+
+/// The lower it is, the longer a control plane waits for a free address. With equal ones, all would take it at once, and clients
+/// might remember the one that then gives it up.
+fn priority(spec: &ClusterSpec, node: &NodeSpec) -> usize {
+    let before = spec.control_planes().filter(|other| other.name < node.name).count();
+    250 - before * 240 / spec.control_planes().count().max(1)
 }
 
 /// Succeeds if this control plane may have the address.
@@ -109,4 +119,24 @@ Nice=-10
 WantedBy=multi-user.target
 "
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::step::testing;
+
+    #[test]
+    fn control_planes_take_a_free_address_one_after_another() {
+        let spec = testing::spec();
+        assert_eq!(spec.control_planes().map(|node| priority(&spec, node)).collect::<Vec<_>>(), [250, 170, 90]);
+    }
+
+    #[test]
+    fn only_control_plane_ignores_other_routers() {
+        let mut spec = testing::spec();
+        spec.nodes.truncate(1);
+        let text = config(&spec, &spec.nodes[0], "10.0.0.10".parse().unwrap(), "eth0");
+        assert!(text.contains("check_unicast_src\n    unicast_peer {\n        192.0.2.1\n"), "{text}");
+    }
 }

@@ -87,17 +87,33 @@ fn assert_runs(lab: &Lab, version: &str) {
     assert!(kubelets.split(' ').all(|kubelet| kubelet == format!("v{version}")), "{kubelets}");
 }
 
-/// Where the walk through all versions is killed: after these steps of these nodes. Each comes earlier in an upgrade than the
-/// one before it, so they hit different versions.
+/// Where the walk through all versions is killed: after these steps of these nodes, one for each version. Workers have their turns
+/// only in three of them.
 const KILLS: [(&str, &str); 7] = [
-    ("w2", "upgrade.kubelet"),
-    ("w2", "upgrade.kubeadm"),
-    ("w1", "upgrade.drain"),
     ("cp2", "upgrade.kubelet"),
     ("cp1", "upgrade.kubeadm"),
+    ("w2", "upgrade.kubelet"),
     ("cp1", "upgrade.server-divert-traffic"),
     ("cp1", "upgrade.backup"),
+    ("w2", "upgrade.kubeadm"),
+    ("w1", "upgrade.drain"),
 ];
+
+#[test]
+#[ignore = "long: `tests/run e2e --long` runs it"]
+fn three_versions_need_one_drain_of_each_worker() {
+    build_assets(&[LAST_PATCH, &release(ALL[2]), &release(ALL[3])]);
+    let lab = &up_works(ALL[0], Shape::of(2, 2));
+    lab.start_workload();
+    let prober = Prober::with(lab, "w1", &[("service", SERVICE)]);
+    symlink(asset(LAST_PATCH, "pkgs/core:"), lab.folder().join("www/core:")).expect("a link");
+    let run = Upgrade::run(lab, ALL[3], &[]);
+    assert_eq!(run.code, Some(0), "{}", run.stderr);
+    println!("from {} to {} in {:.0} s", ALL[0], ALL[3], run.seconds);
+    assert_eq!(["cp1", "w1", "w2"].map(|node| run.drains(node)), [3, 1, 1]);
+    assert_runs(lab, ALL[3]);
+    prober.assert_available(500);
+}
 
 /// One command takes a cluster from the oldest to the newest version, without a failed request, although it's killed on the way.
 #[test]

@@ -167,7 +167,10 @@ fn control_planes_join_one_at_a_time_and_the_witness_last() {
 
 /// The plan for other kubelet settings in a running cluster. `joins` isn't in it yet.
 fn with_other_settings(joins: Option<&str>) -> Plan {
-    let mut world = step::testing::World::live("cp1");
+    other_settings_in(step::testing::World::live("cp1"), joins)
+}
+
+fn other_settings_in(mut world: step::testing::World, joins: Option<&str>) -> Plan {
     let (identity, joins) = (world.identity.clone(), joins.map(|name| name.parse::<NodeName>().unwrap()));
     let live = world.live_mut();
     live.identity = identity;
@@ -208,6 +211,19 @@ fn worker_kubelets_change_last() {
             "cluster cluster.config waits for cp3 to finish",
         ]
     );
+}
+
+#[test]
+fn worker_kubelets_take_turns() {
+    let mut world = step::testing::World::live("cp1");
+    let second = NodeSpec::new("w2".parse().unwrap(), "10.0.0.22".parse().unwrap(), crate::model::node::Role::Worker);
+    let mut there = world.live_mut().nodes[&"w1".parse().unwrap()].clone();
+    there.machine_id = "w2".into();
+    world.live_mut().nodes.insert(second.name.clone(), there);
+    world.spec.nodes.push(second);
+    let plan = other_settings_in(world, None);
+    let (_, item) = plan.items().find(|(owner, item)| owner.to_string() == "w2" && item.verdict.is_change()).unwrap();
+    assert!(item.waits.contains(&Gate::Kubelet("w1".parse().unwrap())), "{:?}", item.waits);
 }
 
 /// Settings that don't work must not reach the nodes that join next.

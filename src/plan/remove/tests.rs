@@ -156,6 +156,17 @@ fn control_plane_leaves_proxies_then_etcd_then_is_reset() {
 }
 
 #[test]
+fn control_plane_gives_up_the_virtual_ip_first_and_none_is_added() {
+    let mut world = World::new();
+    world.spec.endpoint.virtual_ip = Some("10.0.0.10".parse().unwrap());
+    let plan = world.plan("cp1");
+    assert_eq!(changes(&plan)[..2], ["remove.virtual-ip", "remove.cordon"]);
+    let others: Vec<_> = plan.items().filter(|(_, item)| item.step.as_str() == "endpoint.virtual-ip").collect();
+    assert!(others.len() == 2 && others.iter().all(|(_, item)| matches!(item.verdict, Verdict::Satisfied)));
+    assert_eq!(changes(&world.plan("w1"))[0], "remove.cordon");
+}
+
+#[test]
 fn losing_the_quorum_is_refused() {
     let mut world = World::new();
     world.silent("cp3");

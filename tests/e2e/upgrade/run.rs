@@ -24,8 +24,8 @@ pub struct Upgrade {
     pub code: Option<i32>,
     pub seconds: f64,
     pub stderr: String,
-    /// The duration of each completed step in seconds.
-    steps: Vec<(String, f64)>,
+    /// The node, the id and the duration in seconds of each completed step.
+    steps: Vec<(String, String, f64)>,
 }
 
 impl Upgrade {
@@ -57,13 +57,18 @@ impl Upgrade {
         };
         let steps = seen.iter().filter(|event| event["event"] == "step-finished" && event["outcome"] == "changed");
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let steps = steps.map(|event| (text(&event["step"]), event["seconds"].as_f64().unwrap_or(0.0))).collect();
+        let seconds = |event: &Value| event["seconds"].as_f64().unwrap_or(0.0);
+        let steps = steps.map(|event| (text(&event["owner"]["node"]), text(&event["step"]), seconds(event))).collect();
         Self { killed, code, seconds: began.elapsed().as_secs_f64(), stderr, steps }
     }
 
     /// The seconds spent waiting for pods to leave and for nodes to become healthy.
     pub fn waited(&self) -> f64 {
         let waits = ["upgrade.drain", "upgrade.healthy", "upgrade.server-healthy"];
-        self.steps.iter().filter(|(step, _)| waits.contains(&step.as_str())).map(|(_, seconds)| seconds).sum()
+        self.steps.iter().filter(|(_, step, _)| waits.contains(&step.as_str())).map(|(.., seconds)| seconds).sum()
+    }
+
+    pub fn drains(&self, node: &str) -> usize {
+        self.steps.iter().filter(|(owner, step, _)| owner == node && step == "upgrade.drain").count()
     }
 }

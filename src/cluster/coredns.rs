@@ -49,11 +49,11 @@ pub(super) fn judge(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
 }
 
 /// The step at the end of a rolling upgrade. Wherever the replicas are now, the last drain may put both on one node.
-pub fn after_drains(spec: &ClusterSpec, live: &Live) -> Verdict {
-    // What isn't in the inventory is back to kubeadm's default by then, as the plan's notice says.
-    let (mut diff, apply) = settings_with(spec, Some(live), false);
+pub fn after_drains(spec: &ClusterSpec, live: &Live, runs_kubeadm: bool) -> Verdict {
+    // kubeadm resets what isn't in the inventory, as the plan's notice says.
+    let (mut diff, apply) = settings_with(spec, Some(live), !runs_kubeadm);
     // kubeadm may reformat the Corefile, and takes no patches before 1.31.
-    if diff.is_empty() && render::coredns::patch(spec).is_some() {
+    if runs_kubeadm && diff.is_empty() && render::coredns::patch(spec).is_some() {
         diff.push("~ CoreDNS: the inventory's settings, in case kubeadm has changed them".to_owned());
     }
     let apply = (!diff.is_empty()).then_some(apply);
@@ -193,6 +193,15 @@ mod tests {
         let (diff, applied) = planned(&world);
         assert_eq!(diff, ["~ CoreDNS: 5 replicas -> 3"]);
         assert!(applied.contains("1Gi") && !applied.contains("Corefile"), "{applied}");
+    }
+
+    #[test]
+    fn drains_without_kubeadm_keep_a_raised_limit() {
+        let mut world = world(Value::Null);
+        world.spec.coredns.replicas = Some(3);
+        let after =
+            |runs_kubeadm| format!("{:?}", after_drains(&world.spec, world.cluster.live().unwrap(), runs_kubeadm));
+        assert!(after(false).contains("1Gi") && !after(true).contains("1Gi"));
     }
 
     #[test]

@@ -45,6 +45,7 @@ const STEPS: &[(&str, &str)] = &[
     ("upgrade.ca-rotation", "upgrade.authorities"),
     ("upgrade.config", "upgrade.etcd-image"),
     ("upgrade.control-planes", "upgrade.members"),
+    ("upgrade.disruption-budgets", "upgrade.budgets"),
     ("upgrade.divert-traffic", "upgrade.divert"),
     ("upgrade.etcd-leader", "upgrade.leader"),
     ("upgrade.healthy", "upgrade.settled"),

@@ -51,7 +51,7 @@ pub(super) fn judge(context: &Context<'_>) -> Verdict {
     Verdict::Change(Change {
         diff: vec![format!("~ {why}: it registers again")],
         ops: vec![op::node_with("node.register", "register the node again", script.concat(), REGISTER_S, inputs)],
-        disrupts: Some("its pods restart, except static pods".to_owned()),
+        disrupts: Some("its pods restart, except those of the control plane".to_owned()),
     })
 }
 

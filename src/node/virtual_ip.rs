@@ -42,6 +42,13 @@ pub fn judge_free(context: &Context<'_>) -> Verdict {
             "choose a free IP in the subnet that all control planes share. Without one, use your own load balancer",
         );
     }
+    if context.seen.facts.has_address(&ip) && !is_configured(context.seen, ip) {
+        return op::refused(
+            format!("this machine already has the virtual IP {ip}, but not from kbootstrap"),
+            "stop the program that holds it, such as your own keepalived or kube-vip, or choose another IP",
+        );
+    }
+    // The holder checks itself.
     let is_control_plane = |name| context.spec.node(name).is_some_and(|node| node.is_control_plane());
     let is_held = context.facts.iter().any(|(name, facts)| is_control_plane(name) && facts.has_address(&ip));
     if is_held || is_configured(context.seen, ip) {
@@ -166,8 +173,12 @@ mod tests {
         let mut world = world(Some("10.0.0.10"));
         assert!(matches!(world.judge("cp1", judge_free), Verdict::Probe(_)));
         let holder = Link { addresses: vec!["10.0.0.10/32".into()], ..Link::default() };
-        world.facts.values_mut().next().unwrap().links.push(holder);
+        world.facts.values_mut().next().unwrap().links.push(holder.clone());
         assert!(matches!(world.judge("cp2", judge_free), Verdict::Satisfied));
+        world.seen.facts.links.push(holder);
+        assert!(reason(world.judge("cp1", judge_free)).contains("not from kbootstrap"));
+        world.file(CONFIG_PATH, " 10.0.0.10/32");
+        assert!(matches!(world.judge("cp1", judge_free), Verdict::Satisfied));
     }
 
     #[test]

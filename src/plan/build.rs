@@ -149,8 +149,12 @@ pub(super) fn notices(input: &Input) -> Vec<Notice> {
     let mut notices = Vec::new();
     for (name, observation) in input.observations {
         if let Observation::Unknown { error, hint } = observation {
-            let text = error.clone();
-            notices.push(Notice { node: Some(name.clone()), text, hint: hint.clone() });
+            // The only control plane can't be replaced, and then there is no cluster to ask.
+            let has_joined = input.cluster.live().is_some_and(|live| live.nodes.contains_key(name));
+            let moved = has_joined
+                .then(|| format!("if the machine has got another IP: kbootstrap node replace {name} --address IP"));
+            let hint = hint.iter().cloned().chain(moved).reduce(|first, then| format!("{first}; {then}"));
+            notices.push(Notice { node: Some(name.clone()), text: error.clone(), hint });
         }
     }
     let spec = input.spec;

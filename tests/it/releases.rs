@@ -19,8 +19,7 @@ use serde_json::Value;
 use crate::kbootstrap::{folder, run, run_in, run_with};
 
 /// What was removed on purpose. The changelog's upgrade steps say why.
-const REMOVED: [&str; 4] =
-    ["id renew.tokens", "id rotate.tokens", "id upgrade.budgets", "id upgrade.disruption-budgets"];
+const REMOVED: [&str; 2] = ["id renew.tokens", "id rotate.tokens"];
 
 /// Besides those in `ui/json`, these files have types that are printed or stored as JSON.
 const WITH_JSON: [&str; 4] = ["model/backup.rs", "model/event.rs", "model/facts.rs", "model/plan.rs"];

@@ -85,7 +85,9 @@ async fn empty(
         }
         let is_first_attempt = changes.is_none();
         if is_first_attempt && returns {
-            let dead = wait_for_webhooks(session, image, &leaving, until, &mut waiting)
+            // The pods need time to leave, too.
+            let half = Instant::now() + until.saturating_duration_since(Instant::now()) / 2;
+            let dead = wait_for_webhooks(session, image, &leaving, half, &mut waiting)
                 .await
                 .map_err(ActionError::of(&what))?;
             if let Some(why) = dead.filter(|_| policy.on_blocked == OnBlocked::Abort) {

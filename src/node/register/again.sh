@@ -1,4 +1,4 @@
-# Makes the kubelet register its node again, with the pod subnet that the cluster gives it now. Static pods continue.
+# Makes the kubelet register its node again, with the pod subnet that the cluster gives it now. The control plane continues.
 #
 # Generated functions: kb_forget_subnet, and kb_mark, which gives a control plane its labels and its taint.
 trap 'systemctl start kubelet.service' EXIT

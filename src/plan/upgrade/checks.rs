@@ -70,9 +70,17 @@ pub fn cluster(upgrading: &Upgrading, versions: &Versions, drained: &BTreeSet<No
             "every control plane is in the inventory",
             refuse_unlisted(upgrading.spec, upgrading.live),
         ),
+        // Users' scripts know this id. What a budget blocks is a notice.
+        checked("upgrade.disruption-budgets", "drains wait for PodDisruptionBudgets", None),
     ];
-    all.extend(upgrading.roll.workload_checks(drained));
+    all.extend(upgrading.roll.workload_checks(&drained_on_the_way(upgrading, drained)));
     all
+}
+
+/// Workers that skip this version are drained later in the same command, and that must not be refused halfway.
+fn drained_on_the_way(upgrading: &Upgrading, now: &BTreeSet<NodeName>) -> BTreeSet<NodeName> {
+    let later = upgrading.spec.workers().map(|node| &node.name).filter(|name| upgrading.stays_behind(name));
+    now.iter().chain(later).cloned().collect()
 }
 
 fn refuse(reason: impl Into<String>, hint: impl Into<String>) -> Option<Refusal> {
@@ -317,6 +325,6 @@ pub fn notices(upgrading: &Upgrading, drained: &BTreeSet<NodeName>) -> Vec<Notic
             hint: Some(format!("a kubelet may be {KUBELET_BEHIND} minor versions older than the API servers")),
         });
     }
-    notices.extend(upgrading.roll.workload_notices(drained));
+    notices.extend(upgrading.roll.workload_notices(&drained_on_the_way(upgrading, drained)));
     notices
 }

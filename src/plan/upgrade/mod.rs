@@ -170,10 +170,11 @@ impl Upgrading<'_> {
         };
         let mut chains: Vec<Chain> = names().map(chain).collect();
         let mut items = checks::cluster(self, &versions, &drained);
+        let runs_kubeadm = !steps::serving(self).is_empty();
         let steps = build::cluster_items(&self.input.base, &chains);
         items.extend(self.input.base.cluster_steps.iter().zip(steps).map(|(step, mut item)| {
             if step.kind == StepKind::Action(Action::CorednsSpread) && !drained.is_empty() {
-                item.verdict = cluster::coredns::after_drains(self.spec, self.live);
+                item.verdict = cluster::coredns::after_drains(self.spec, self.live, runs_kubeadm);
             }
             if item.verdict.is_change() {
                 item.waits.clone_from(&ends);
@@ -187,7 +188,7 @@ impl Upgrading<'_> {
         let mut notices = build::notices(&self.input.base);
         notices.extend(signing_keys::notices(&self.input.base, &chains));
         notices.extend(checks::notices(self, &drained));
-        if !steps::serving(self).is_empty() {
+        if runs_kubeadm {
             notices.extend(overwritten::notices(self.spec, self.live, &self.input.rolling.edited));
         }
         let mut plan = Plan { chains, notices, max_failed: self.input.terms.max_failed, ..Plan::default() };

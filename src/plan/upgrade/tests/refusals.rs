@@ -123,6 +123,14 @@ fn loss_of_local_data_is_refused() {
 }
 
 #[test]
+fn loss_on_a_worker_that_skips_this_version_is_refused_at_once() {
+    let mut world = World::new("1.31.13");
+    world.later = vec![Release::newest(32).unwrap()];
+    world.rolling.losing = vec![(name("w1"), cache())];
+    assert!(world.refused("upgrade.local-data").contains("default/cache"));
+}
+
+#[test]
 fn dead_webhook_is_refused_unless_a_node_was_left_cordoned() {
     let mut world = World::new("1.31.13");
     let dead =

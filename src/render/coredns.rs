@@ -69,10 +69,12 @@ pub fn annotations(spec: &ClusterSpec) -> serde_json::Map<String, Value> {
 
 /// The patch for `kubeadm upgrade`, which replaces the Deployment. `None` if there is nothing to keep.
 pub fn patch(spec: &ClusterSpec) -> Option<Value> {
-    let annotations = annotations(spec);
+    let mut annotations = annotations(spec);
     if annotations.is_empty() {
         return None;
     }
+    // The Corefile is applied at the end of the upgrade. Its digest then restarts the pods, so that they use it at once.
+    annotations.entry(COREFILE).and_modify(|digest| *digest = "upgrading".into());
     let mut template = json!({"metadata": {"annotations": annotations}});
     if let Some(wanted) = &spec.coredns.resources {
         template["spec"] = json!({"containers": [{"name": "coredns", "resources": resources(wanted)}]});
@@ -84,6 +86,14 @@ pub fn patch(spec: &ClusterSpec) -> Option<Value> {
 mod tests {
     use super::*;
     use crate::render::sample;
+
+    #[test]
+    fn kubeadm_does_not_claim_that_pods_have_the_corefile() {
+        let mut spec = sample::cluster();
+        spec.coredns.forwarders = vec!["10.0.0.53".parse().unwrap()];
+        let patched = &patch(&spec).unwrap()["spec"]["template"]["metadata"]["annotations"][COREFILE];
+        assert!(patched.is_string() && *patched != annotations(&spec)[COREFILE]);
+    }
 
     #[test]
     fn forwarders_zones_and_hosts() {

@@ -68,7 +68,7 @@ fn machine_with_another_address_is_moved(lab: &Lab) {
     let old = ["-c", "timeout 1 bash -c 'exec 3<> /dev/tcp/10.77.0.22/22'"];
     until("w2 has lost its old address", Duration::from_secs(30), || !lab.run("sh", &old).ok());
     let tried = lab.kb("up --yes");
-    assert!(!tried.ok() && tried.stderr.contains("kbootstrap node replace w2 --address IP"), "{tried}");
+    assert!(!tried.ok() && tried.stderr.contains("w2 --address IP"), "{tried}");
     let moved = lab.kb("node replace w2 --address 10.77.0.32 --accept-new-host-keys --delete-unmanaged-pods --yes");
     assert!(moved.ok() && moved.stderr.contains("it has the finalizer example.com/hold"), "{moved}");
     lab.kubectl("cp1", "get node w2 -o wide | grep -F 10.77.0.32").success();

@@ -37,6 +37,7 @@ kb_simulate() {
 
 # kb_has_fix NAME VERSION: whether an archive for security updates has a newer version. apt may prefer an even newer one.
 kb_has_fix() {
+  # shellcheck disable=SC2013 # a version is one word
   for kb_fixed in $(awk -v name="${1%:*}" '{ sub(/:.*/, "", $1) } $1 == name && /-security[\/ ]/ { print $3 }' "$kb_work/versions"); do
     if dpkg --compare-versions "$kb_fixed" gt "$2"; then return 0; fi
   done

@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Installs a stand-in for a database's operator: some seconds after a node is cordoned, it moves the database away.
 cat > /usr/local/bin/db-operator << 'SCRIPT'
 #!/bin/sh

@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # offer NAME REPOSITORY SCRIPT: installs version 1 of a package, and publishes version 2, which runs this script when it's installed.
 offer() {
   mkdir -p "/srv/$2" "/srv/build/$1/DEBIAN"

@@ -115,13 +115,14 @@ impl NodePod {
     pub fn fate(&self, returns: bool) -> Fate {
         let kept = self.kept.iter().filter(|_| !returns).cloned().map(Loss::Volume);
         let lost: Vec<Loss> = self.local.iter().cloned().chain(kept).collect();
+        let is_suffix_of_a_check = |rest: &str| rest.is_empty() || rest.starts_with('-');
         match self.controller.as_deref() {
             _ if self.mirror => Fate::Stays,
             Some("DaemonSet") => Fate::Stays,
             // Pods that have ended don't need the node any more.
             _ if self.ended => Fate::Leaves,
             // Left by an interrupted health check.
-            _ if self.namespace.starts_with(HEALTH_CHECK_NAMESPACE) => Fate::Leaves,
+            _ if self.namespace.strip_prefix(HEALTH_CHECK_NAMESPACE).is_some_and(is_suffix_of_a_check) => Fate::Leaves,
             _ if self.namespace.starts_with(super::former::HEALTH_CHECK_NAMESPACE) => Fate::Leaves,
             None => {
                 // Whoever gives up a pod also gives up its `emptyDir`.
@@ -244,6 +245,10 @@ mod tests {
         assert_eq!(database.fate(true), Fate::Leaves);
         assert_eq!(database.fate(false), Fate::Loses(vec![Loss::Volume("pvc-1".into())]));
         assert_eq!(NodePod { ended: true, ..pod(None) }.fate(true), Fate::Leaves);
+        let leaves = |rest| {
+            NodePod { namespace: format!("{HEALTH_CHECK_NAMESPACE}{rest}"), ..pod(None) }.fate(true) == Fate::Leaves
+        };
+        assert_eq!(["", "-1a2b3", "er"].map(leaves), [true, true, false]);
     }
 
     #[test]

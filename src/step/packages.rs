@@ -234,7 +234,7 @@ mod tests {
         world.seen.packages.insert("runc".into(), broken);
         let repair = change(verdict(&world, &[wish("runc", None, false)]));
         assert_eq!(repair.diff, ["~ runc: half-configured -> any version"]);
-        assert!(script(&repair, 0).contains("--configure -a"));
+        assert!(script(&repair, 0).contains("dpkg --force-confdef --force-confold --configure -a"));
     }
 
     #[test]

@@ -69,8 +69,9 @@ fn local_data_is_kept_only_if_its_pods_return() {
     };
     let claims = [volume("bound", json!({"required": {}})), volume("free", json!(null))].into();
     let claim = |name: &str| json!({"name": name, "persistentVolumeClaim": {"claimName": name}});
-    let folder = |name: &str, medium: &str| json!({"name": name, "emptyDir": {"medium": medium}});
-    let volumes = json!([claim("bound"), claim("free"), claim("remote"), folder("tmp", ""), folder("shm", "Memory")]);
+    let (disk, memory) =
+        (json!({"name": "tmp", "emptyDir": {}}), json!({"name": "shm", "emptyDir": {"medium": "Memory"}}));
+    let volumes = json!([claim("bound"), claim("free"), claim("remote"), disk, memory]);
     let pod = json!({"metadata": {"namespace": "a", "name": "p"}, "spec": {"volumes": volumes}});
     let pod = serde_json::from_value::<Pod>(pod).unwrap().on_node(&claims);
     assert_eq!(pod.kept, ["pv-bound"]);

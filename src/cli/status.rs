@@ -68,7 +68,7 @@ impl Status {
         let access = Access::new(&self.machines, reach::connector())?;
         let (seen, cluster, mut shown) = look(&access).await;
         let is_left = |node: &&NodeSpec| {
-            let is_ready = cluster.live().and_then(|live| live.nodes.get(&node.name)).is_some_and(|node| node.ready);
+            let is_ready = cluster.live().is_some_and(|live| live.is_ready(&node.name));
             is_ready && !seen.observations.contains_key(&node.name)
         };
         let workers = access.look_at(seen.spec.workers().filter(is_left), &[boot::read()]).await;

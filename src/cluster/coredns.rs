@@ -39,25 +39,25 @@ pub fn corefile(live: &Live) -> Option<&str> {
 }
 
 pub(super) fn judge(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
-    let (diff, apply) = settings(spec, live);
-    let spreads = is_crowded(spec, live).then(|| spread_line("its replicas share a node"));
-    match (diff.is_empty(), spreads) {
-        (true, None) => Verdict::Satisfied,
-        (true, Some(line)) => op::change(vec![line], vec![spread_op()]),
-        (false, line) => op::change(diff.into_iter().chain(line).collect(), vec![apply, spread_op()]),
-    }
+    let (diff, apply) = settings(spec, live, true);
+    verdict(diff, apply, is_crowded(spec, live).then_some("its replicas share a node"))
 }
 
 /// The step at the end of a rolling upgrade. Wherever the replicas are now, the last drain may put both on one node.
 pub fn after_drains(spec: &ClusterSpec, live: &Live, runs_kubeadm: bool) -> Verdict {
     // kubeadm resets what isn't in the inventory, as the plan's notice says.
-    let (mut diff, apply) = settings_with(spec, Some(live), !runs_kubeadm);
+    let (mut diff, apply) = settings(spec, Some(live), !runs_kubeadm);
     // kubeadm may reformat the Corefile, and takes no patches before 1.31.
     if runs_kubeadm && diff.is_empty() && render::coredns::patch(spec).is_some() {
         diff.push("~ CoreDNS: the inventory's settings, in case kubeadm has changed them".to_owned());
     }
+    verdict(diff, apply, (spec.nodes.len() > 1).then_some("drains move its replicas"))
+}
+
+/// Applies the settings if they differ. Then, or for the reason `why`, it spreads the replicas.
+fn verdict(mut diff: Vec<String>, apply: Op, why: Option<&str>) -> Verdict {
     let apply = (!diff.is_empty()).then_some(apply);
-    diff.extend((spec.nodes.len() > 1).then(|| spread_line("drains move its replicas")));
+    diff.extend(why.map(spread_line));
     if diff.is_empty() {
         Verdict::Satisfied
     } else {
@@ -98,11 +98,7 @@ fn has_room(live: &Live) -> bool {
 
 /// What differs from the inventory, and the op that applies all settings. It always has the replicas and the resources: the API
 /// server would remove a field that an earlier op has set, and this one lacks.
-fn settings(spec: &ClusterSpec, live: Option<&Live>) -> (Vec<String>, Op) {
-    settings_with(spec, live, true)
-}
-
-fn settings_with(spec: &ClusterSpec, live: Option<&Live>, keeps_resources: bool) -> (Vec<String>, Op) {
+fn settings(spec: &ClusterSpec, live: Option<&Live>, keeps_resources: bool) -> (Vec<String>, Op) {
     let found = live.and_then(|live| live.objects.get(&objects()[1])?.as_ref()).unwrap_or(&Value::Null);
     let template = &found["spec"]["template"];
     let (mut diff, mut all) = (Vec::new(), Vec::new());
@@ -181,7 +177,7 @@ mod tests {
     }
 
     fn planned(world: &World) -> (Vec<String>, String) {
-        let (diff, op) = settings(&world.spec, world.cluster.live());
+        let (diff, op) = settings(&world.spec, world.cluster.live(), true);
         (diff, format!("{:?}", op.work))
     }
 
@@ -210,7 +206,7 @@ mod tests {
         set.spec.coredns.resources =
             Some(Resources { memory_limit: "1024Mi".parse().unwrap(), ..Resources::default() });
         let ours = Value::Object(render::coredns::annotations(&set.spec));
-        assert_eq!(settings(&set.spec, world(ours.clone()).cluster.live()).0, [""; 0]);
+        assert_eq!(settings(&set.spec, world(ours.clone()).cluster.live(), true).0, [""; 0]);
         assert_eq!(planned(&world(ours)).0, ["~ CoreDNS's limits.memory: 1Gi -> 170Mi"]);
         assert_eq!(planned(&world(json!({RESOURCES: RELEASED}))).0, [""; 0]);
     }

@@ -85,6 +85,11 @@ pub struct Live {
 }
 
 impl Live {
+    /// Whether the cluster has this node, and it's Ready.
+    pub fn is_ready(&self, name: &NodeName) -> bool {
+        self.nodes.get(name).is_some_and(|node| node.ready)
+    }
+
     /// The pods of CoreDNS by name. Those of a deleted node stay in the API for about a minute, even as ready, and don't count.
     pub fn coredns_replicas(&self) -> impl Iterator<Item = (&String, &PodSeen)> {
         let exists = |node: &String| self.nodes.keys().any(|name| name.as_str() == node);

@@ -52,3 +52,4 @@ pub mod subset;
 pub mod timeout;
 pub mod trouble;
 pub mod version;
+pub mod words;

@@ -60,16 +60,10 @@ impl Cidr {
     /// The subnet of an interface's address: `10.0.0.0/24` for `10.0.0.11/24`.
     pub fn around(address: &str) -> Option<Self> {
         let (ip, prefix) = address.split_once('/')?;
-        let prefix: u8 = prefix.parse().ok()?;
-        let first = match ip.parse().ok()? {
-            IpAddr::V4(ip) => {
-                IpAddr::from((ip.to_bits() & !u32::MAX.checked_shr(prefix.into()).unwrap_or(0)).to_be_bytes())
-            }
-            IpAddr::V6(ip) => {
-                IpAddr::from((ip.to_bits() & !u128::MAX.checked_shr(prefix.into()).unwrap_or(0)).to_be_bytes())
-            }
-        };
-        Self::new(first, prefix).ok()
+        let (ip, prefix): (IpAddr, u8) = (ip.parse().ok()?, prefix.parse().ok()?);
+        let family = ip.family();
+        (prefix <= family.bits())
+            .then(|| Self { network: from_number(family, number(ip) & mask(family, prefix)), prefix })
     }
 
     /// The network with this address and prefix length.

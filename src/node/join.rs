@@ -230,6 +230,7 @@ fn join_op(context: &Context<'_>) -> Op {
         &forget,
         &shell::function("kb_write_certificates", &[kubelet_certificate::bring(), ca].join("\n")),
         &shell::function("kb_write_credentials", &kubelet_credentials()),
+        &await_node(context, 240),
         &shell::file(
             include_str!("join/join.sh"),
             &[
@@ -256,6 +257,13 @@ fn join_op(context: &Context<'_>) -> Op {
 /// tries again after longer and longer pauses. In a new cluster, a worker was Ready 28 s after its kubelet had started.
 pub fn kubelet_credentials() -> String {
     shell::file(include_str!("join/credentials.sh"), &[("kb_current", &rotate::KUBELET)])
+}
+
+/// The shell function `kb_await_node`. `patience` is the limit of its `kb_until`.
+pub(super) fn await_node(context: &Context<'_>, patience: u32) -> String {
+    let body =
+        shell::file(include_str!("join/await_node.sh"), &[("kb_node", &context.node.name), ("kb_patience", &patience)]);
+    shell::function("kb_await_node", &body)
 }
 
 /// Makes sure that the quorum doesn't depend on the files to be moved. If this machine is a voter, or etcd doesn't

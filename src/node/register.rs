@@ -46,7 +46,8 @@ pub(super) fn judge(context: &Context<'_>) -> Verdict {
         credentials + "\n",
         shell::function("kb_forget_subnet", &restore::forget_subnet()),
         shell::function("kb_mark", &mark(context)),
-        shell::file(include_str!("register/again.sh"), &[("kb_node", &context.node.name)]),
+        join::await_node(context, 120),
+        shell::file(include_str!("register/again.sh"), &[]),
     ];
     Verdict::Change(Change {
         diff: vec![format!("~ {why}: it registers again")],

@@ -14,6 +14,7 @@ use crate::{
         observe::{Observation, Seen},
         plan::{Gate, Item, Notice, Owner, Plan, Verdict},
         step::{Action, StepKind},
+        words::first_of,
     },
     node::{
         certificates::{self, Expiring, Remedy},
@@ -60,9 +61,7 @@ fn notice(remedy: Remedy, files: &[(&NodeName, Expiring)]) -> Option<Notice> {
     if files.len() > 1 {
         let mut nodes: Vec<&str> = files.iter().map(|(node, _)| node.as_str()).collect();
         nodes.dedup();
-        let more = if nodes.len() > NAMED { format!(" and {} more", nodes.len() - NAMED) } else { String::new() };
-        nodes.truncate(NAMED);
-        text = format!("{text}, as the first of {} on {}{more}", files.len(), nodes.join(", "));
+        text = format!("{text}, as the first of {} on {}", files.len(), first_of(&nodes, NAMED));
     }
     let hint = match remedy {
         Remedy::Renew if first.expired => "renew certificates with `kbootstrap certs renew`",
@@ -123,7 +122,7 @@ fn is_ready(input: &Input, usual: &Plan) -> bool {
     let is_healthy = |node: &NodeSpec| {
         let Some(Observation::Seen(seen)) = input.observations.get(&node.name) else { return false };
         let there = &seen.facts.kubernetes;
-        let serves = there.readyz == Some(200) && live.nodes.get(&node.name).is_some_and(|node| node.ready);
+        let serves = there.readyz == Some(200) && live.is_ready(&node.name);
         there.etcd.as_ref().is_some_and(|etcd| etcd.leader.is_some()) && (serves || !node.is_control_plane())
     };
     let comes_last = |item: &Item| {

@@ -4,7 +4,6 @@
 use super::{Input, checked};
 use crate::model::{
     format,
-    live::Live,
     name::NodeName,
     node::NodeSpec,
     observe::Observation,
@@ -45,7 +44,7 @@ fn pending(input: &Input, up: &Plan, except: &[NodeName]) -> Option<String> {
             let is_network = kind(input.cluster_steps, item)? == &StepKind::Action(Action::Network);
             return is_network.then(|| "the pod network has changes pending, which concern all nodes".to_owned());
         };
-        let node = input.spec.node(name).filter(|_| !except.contains(name) && is_ready(live, name))?;
+        let node = input.spec.node(name).filter(|_| !except.contains(name) && live.is_ready(name))?;
         let what = match kind(&input.steps[name], item)? {
             StepKind::File(file) if file.path == format::PATH => "this version of kbootstrap hasn't run `up` yet",
             // The witness comes and goes with control planes.
@@ -58,10 +57,6 @@ fn pending(input: &Input, up: &Plan, except: &[NodeName]) -> Option<String> {
 
 fn kind<'a>(steps: &'a [Step], item: &Item) -> Option<&'a StepKind> {
     steps.iter().find(|step| step.id == item.step).map(|step| &step.kind)
-}
-
-fn is_ready(live: &Live, name: &NodeName) -> bool {
-    live.nodes.get(name).is_some_and(|node| node.ready)
 }
 
 /// Whether a node accepts pods, and its API server and etcd member work.

@@ -73,7 +73,7 @@ pub(super) fn of_nodes(input: &Input, found: Found<'_>, is_due: impl Fn(&NodeSpe
             turns.add(items_of(&mut plan.chains, &node.name), |_| true, Gate::Turn(node.name.clone()));
         }
         // A kubelet that starts reports its pods as not ready, until it has probed them.
-        let is_ready = |name| input.cluster.live().and_then(|live| live.nodes.get(name)).is_some_and(|node| node.ready);
+        let is_ready = |name| input.cluster.live().is_some_and(|live| live.is_ready(name));
         for node in input.spec.nodes.iter().filter(|node| !input.spec.is_member(node) && is_ready(&node.name)) {
             turns.add(items_of(&mut plan.chains, &node.name), |_| true, Gate::Kubelet(node.name.clone()));
         }

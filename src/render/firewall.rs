@@ -126,8 +126,7 @@ pub fn script(spec: &ClusterSpec, node: &NodeSpec, unlisted: &[NodeSpec]) -> Str
     let others = spec.nodes.iter().chain(unlisted);
     let mut openings: Vec<String> = openings(spec, node, others).iter().map(ToString::to_string).collect();
     if let Some(ip) = spec.endpoint.virtual_ip.filter(|_| node.is_control_plane()) {
-        let peers = spec.control_planes().filter(|other| other.name != node.name);
-        openings.extend(peers.filter_map(|peer| virtual_ip::own_ip(peer, ip)).map(|peer| format!("{peer} {VRRP} all")));
+        openings.extend(virtual_ip::peers(spec, node, ip).map(|peer| format!("{peer} {VRRP} all")));
     }
     let open = shell::file(include_str!("firewall/open.sh"), &[("kb_openings", &openings.join("\n"))]);
     ["#!/bin/sh\n", HEADER, &open, "\n"].concat()

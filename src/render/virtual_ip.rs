@@ -20,13 +20,17 @@ pub fn own_ip(node: &NodeSpec, ip: IpAddr) -> Option<IpAddr> {
     node.node_ips.iter().copied().find(|own| own.is_ipv4() == ip.is_ipv4())
 }
 
+/// The IPs of the other control planes, which a node's keepalived talks to.
+pub fn peers(spec: &ClusterSpec, node: &NodeSpec, ip: IpAddr) -> impl Iterator<Item = IpAddr> {
+    spec.control_planes().filter(|other| other.name != node.name).filter_map(move |other| own_ip(other, ip))
+}
+
 /// `keepalived.conf`, for keepalived 2.2 and later.
 ///
 /// The address stays where it is when a control plane comes back, because every move breaks open connections. Announcements go
 /// only to the other control planes, so another router with the same id in the subnet does no harm.
 pub fn config(spec: &ClusterSpec, node: &NodeSpec, ip: IpAddr, link: &str) -> String {
-    let others = spec.control_planes().filter(|other| other.name != node.name).filter_map(|other| own_ip(other, ip));
-    let mut peers: String = others.map(|peer| format!("        {peer}\n")).collect();
+    let mut peers: String = peers(spec, node, ip).map(|peer| format!("        {peer}\n")).collect();
     if peers.is_empty() {
         // Without a peer, keepalived uses multicast, and would obey other routers with its id. Nobody has these addresses.
         peers = format!("        {}\n", if ip.is_ipv4() { "192.0.2.1" } else { "100::1" });

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::{
     facts::boot,
-    model::{name::NodeName, observe::Observation, plan::Notice},
+    model::{name::NodeName, observe::Observation, plan::Notice, words::first_of},
     ui::Status,
 };
 
@@ -31,7 +31,7 @@ pub fn add<'a>(status: &mut Status, observations: impl Iterator<Item = (&'a Node
             ..=NAMED => format!("kbootstrap reboot {}", nodes.join(" ")),
             _ => "`kbootstrap patch` installs updates, and reboots the nodes that need it".to_owned(),
         };
-        let text = format!("a reboot is needed on {}, because {reason}", listed(&nodes));
+        let text = format!("a reboot is needed on {}, because {reason}", first_of(&nodes, NAMED));
         status.warnings.push(Notice { node: None, text, hint: Some(hint) });
     }
 }
@@ -44,11 +44,6 @@ pub fn unknown(workers: &BTreeMap<NodeName, Observation>) -> Option<Notice> {
     });
     let (nodes, errors): (Vec<&str>, Vec<_>) = silent.unzip();
     let (error, hint) = errors.first()?;
-    let text = format!("it's unknown whether a reboot is needed on {}: {error}", listed(&nodes));
+    let text = format!("it's unknown whether a reboot is needed on {}: {error}", first_of(&nodes, NAMED));
     Some(Notice { node: None, text, hint: (*hint).clone() })
-}
-
-fn listed(nodes: &[&str]) -> String {
-    let more = if nodes.len() > NAMED { format!(" and {} more", nodes.len() - NAMED) } else { String::new() };
-    format!("{}{more}", nodes[..nodes.len().min(NAMED)].join(", "))
 }

@@ -1,7 +1,8 @@
 # Makes the machine a node, whatever its role is.
 #
 # Generated functions: kb_write_certificates writes the CA certificate and the one that the kubelet serves with, and
-# kb_write_credentials the one with which it connects to API servers. kubeadm uses that, too.
+# kb_write_credentials the one with which it connects to API servers. kubeadm uses that, too. kb_await_node waits for
+# its Node object.
 if [ -e /etc/kubernetes/kubelet.conf ]; then
   echo 'this machine already has a kubelet.conf; nothing was changed' >&2
   exit 1
@@ -44,11 +45,4 @@ if [ "$kb_role" = control-plane ]; then kb_ignored=$kb_ignored,FileAvailable--et
 kb_kubeadm join --config "$KB_IN/kubeadm.yaml" --ignore-preflight-errors="$kb_ignored"
 
 # kubeadm doesn't wait until the kubelet has registered the node, which the next steps change.
-kb_registered() {
-  kubectl --kubeconfig /etc/kubernetes/kubelet.conf --request-timeout 5s get node "$kb_node" > "$KB_IN/node.log" 2>&1
-}
-kb_until 240 0.5 kb_registered || {
-  echo "the kubelet hasn't registered the node (journalctl -u kubelet):" >&2
-  tail -n 3 "$KB_IN/node.log" >&2
-  exit 1
-}
+kb_await_node

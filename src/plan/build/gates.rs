@@ -181,7 +181,7 @@ impl Order<'_> {
                 )
         };
         // A worker that isn't Ready has nothing to lose, and its failure must not stop the others.
-        let is_ready = |name| input.cluster.live().and_then(|live| live.nodes.get(name)).is_some_and(|node| node.ready);
+        let is_ready = |name| input.cluster.live().is_some_and(|live| live.is_ready(name));
         for node in spec.workers().filter(|node| is_ready(&node.name)) {
             let items = self.before_kubelet(items_of(&mut plan.chains, &node.name));
             if !items.iter().any(|item| self.changes(item, &[Action::EtcdMember])) {

@@ -11,6 +11,7 @@ use crate::{
         name::NodeName,
         plan::{Item, Notice, Refusal},
         rolling::{Budget, DeadWebhook},
+        words::first_of,
     },
     plan::checked,
 };
@@ -43,8 +44,10 @@ impl Roll<'_> {
     fn local_data(&self, drained: &BTreeSet<NodeName>) -> Option<Refusal> {
         let pods = self.rolling.losing.iter().filter(|(node, _)| drained.contains(node)).map(|(_, pod)| pod);
         let losing = self.terms.drain.unaccepted(pods, true)?;
-        let reason =
-            format!("pods would lose data or not come back if their nodes were drained: {}", some(&losing.pods));
+        let reason = format!(
+            "pods would lose data or not come back if their nodes were drained: {}",
+            first_of(&losing.pods, NAMED)
+        );
         Some(Refusal::new(reason, losing.hint))
     }
 
@@ -68,7 +71,8 @@ impl Roll<'_> {
         if pods.is_empty() || budget.allowed > 0 {
             return None;
         }
-        let (name, pods) = (format!("PodDisruptionBudget {}/{}", budget.namespace, budget.name), some(&pods));
+        let (name, pods) =
+            (format!("PodDisruptionBudget {}/{}", budget.namespace, budget.name), first_of(&pods, NAMED));
         let text = match budget.never {
             true => format!("{name} never allows an eviction of {pods}, unless an operator moves them"),
             false => format!("{name} allows no eviction of {pods} at the moment"),
@@ -80,11 +84,6 @@ impl Roll<'_> {
         };
         Some(Notice { node: None, text, hint: Some(format!("each drain waits for up to {timeout}. Then {then}")) })
     }
-}
-
-fn some(pods: &[String]) -> String {
-    let more = if pods.len() > NAMED { format!(" and {} more", pods.len() - NAMED) } else { String::new() };
-    format!("{}{more}", pods[..pods.len().min(NAMED)].join(", "))
 }
 
 /// What is wrong with a machine's etcd member, so that no other one may stop.

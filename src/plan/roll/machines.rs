@@ -68,8 +68,9 @@ impl Machines<'_> {
         let with =
             |has: fn(&Parts) -> bool| nodes.iter().filter(|(_, it)| has(it)).map(|(name, _)| name.clone()).collect();
         let (drained, turning): (BTreeSet<_>, BTreeSet<_>) = (with(|it| it.drains), with(|it| !it.node.is_empty()));
-        let order =
-            roll.order(|name| !self.is_ready(name) || roll.spec.node(name).is_some_and(|it| self.fault(it).is_some()));
+        let order = roll.order(|name| {
+            !self.roll.live.is_ready(name) || roll.spec.node(name).is_some_and(|it| self.fault(it).is_some())
+        });
         let mut items = self.member_checks(&order, &turning);
         items.extend(roll.workload_checks(&drained));
         plan.notices.extend(roll.workload_notices(&drained));
@@ -117,10 +118,6 @@ impl Machines<'_> {
         checked(&self.roll.id("node"), "this node answers, and is in the cluster", refusal)
     }
 
-    fn is_ready(&self, name: &NodeName) -> bool {
-        self.roll.live.nodes.get(name).is_some_and(|node| node.ready)
-    }
-
     fn fit<'c>(&'c self, basis: &'c Basis<'c>, node: &'c NodeSpec) -> Result<(Context<'c>, Boot), Refusal> {
         let name = &node.name;
         let again = "run the same command again when it's back, or name only the other nodes";
@@ -156,7 +153,7 @@ impl Machines<'_> {
             prepare.extend(inside);
             return Parts { prepare, ..Parts::default() };
         }
-        let (drains, mut items) = (changes && self.is_ready(name), Vec::new());
+        let (drains, mut items) = (changes && self.roll.live.is_ready(name), Vec::new());
         if changes {
             items = self.before_stop(node);
             // If another control plane is unhealthy, the node keeps its pods. Proxies skip it only after the drain.
@@ -198,7 +195,7 @@ impl Machines<'_> {
             return Some(Refusal::new(format!("{name} doesn't answer, so no other etcd member may stop"), look));
         };
         let there = &seen.facts.kubernetes;
-        let is_down = node.is_control_plane() && (there.readyz != Some(200) || !self.is_ready(name));
+        let is_down = node.is_control_plane() && (there.readyz != Some(200) || !self.roll.live.is_ready(name));
         let server = is_down.then(|| Refusal::new(format!("{name} or its API server isn't ready"), look));
         member_fault(self.roll.spec, name, there).or(server)
     }
@@ -225,7 +222,7 @@ impl Machines<'_> {
     fn last_steps(&self, turning: &BTreeSet<NodeName>, notices: &mut Vec<Notice>) -> Vec<Item> {
         let spec = self.roll.spec;
         let all = spec.nodes.iter().map(|node| &node.name).chain(self.roll.live.nodes.keys());
-        if let Some(name) = all.filter(|name| !turning.contains(*name)).find(|name| !self.is_ready(name)) {
+        if let Some(name) = all.filter(|name| !turning.contains(*name)).find(|name| !self.roll.live.is_ready(name)) {
             let text = "it isn't Ready, so the run ends without a health check of the whole cluster".to_owned();
             notices.push(Notice { node: Some(name.clone()), text, hint: Some("`kbootstrap status` shows why".into()) });
             return Vec::new();

@@ -1,10 +1,9 @@
 # Opens the ports that the cluster needs in this machine's own firewall, or closes them again: `open` or `close`.
 # `keep` opens them every 30 seconds, because loading the rules of nftables or iptables deletes these.
 #
-# $kb_openings has a line for each source: its address or network, tcp or udp, and the ports, or the number of another protocol and `all`.
-# The rules are inserted first
-# into every chain that filters packets. In a table of our own they would have no effect, because a packet that any chain
-# drops is gone.
+# $kb_openings has a line for each source: its address or network, tcp or udp, and the ports, or the number of another protocol
+# and `all`. The rules are inserted first into every chain that filters packets. In a table of our own they would have no
+# effect, because a packet that any chain drops is gone.
 set -eu
 kb_action=$1
 if [ "$kb_action" = keep ]; then

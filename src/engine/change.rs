@@ -6,7 +6,7 @@ use tokio::time::Instant;
 
 use super::{
     Desired, Failure, Keep, MayChange, Mode, Needs, Operator, Rules, Session, Survey, Workflow, ca,
-    ending::{as_expected, failed_status, finished, has_refusals, left_behind, not_reached, unsatisfied},
+    ending::{as_expected, failed_status, finished, has_refusals, left_behind, not_reached, only_symptom, unsatisfied},
     execute::{Connections, execute, wait_for_found},
     locks::{self, Quorum, Taking},
     run::ChainReport,
@@ -141,7 +141,7 @@ impl<'a> Change<'a> {
         if plan.extent == Extent::Repair && !is_last {
             return Ok(Ended::Continues);
         }
-        let last = self.look(workflow, connections, Keep::ControlPlanes).await?;
+        let last = self.last_look(workflow, connections).await?;
         let left = unsatisfied(&last.plan);
         if !left.is_empty() && plan.extent == Extent::Postpones && !is_last {
             return Ok(Ended::Continues);
@@ -171,6 +171,21 @@ impl<'a> Change<'a> {
         }
         let plan = newer::refusal(&survey.spec, &survey.observations).unwrap_or(plan);
         Ok(Planned { survey, plan: check::unless_unsafe(plan), rules })
+    }
+
+    /// Observes after a run. On busy machines, a pod may miss a probe right after the health check, so that alone is retried for
+    /// a minute.
+    async fn last_look(&self, workflow: &mut impl Workflow, open: Connections) -> Result<Planned, Failure> {
+        let end = Instant::now() + STARTING;
+        let mut now = self.look(workflow, open, Keep::ControlPlanes).await?;
+        if let Some(symptom) = only_symptom(&now.plan) {
+            self.operator.say(&format!("the cluster may still be starting; retrying for a minute: {symptom}"));
+        }
+        while only_symptom(&now.plan).is_some() && Instant::now() < end {
+            tokio::time::sleep(Duration::from_secs(3)).await;
+            now = self.look(workflow, now.survey.connections, Keep::ControlPlanes).await?;
+        }
+        Ok(now)
     }
 
     /// Observes everything. If all control planes answer but the cluster doesn't, it retries for a minute: after a reboot or an

@@ -6,7 +6,7 @@ use crate::{
     model::{
         event::Outcome,
         op::{ClusterOp, Work},
-        plan::{Owner, Plan},
+        plan::{Owner, Plan, Verdict},
     },
 };
 
@@ -94,6 +94,14 @@ pub fn unsatisfied(plan: &Plan) -> Vec<String> {
         .collect()
 }
 
+/// The first finding of the health check, if a plan has nothing else to do.
+pub fn only_symptom(plan: &Plan) -> Option<&str> {
+    let mut changes = plan.items().filter(|(_, item)| item.verdict.is_change());
+    let (Some((_, item)), None) = (changes.next(), changes.next()) else { return None };
+    let Verdict::Change(change) = &item.verdict else { return None };
+    change.diff.first().filter(|_| item.checks_health()).map(|line| line.trim_start_matches("~ "))
+}
+
 /// 4 if only some nodes failed, 1 if all of them or the cluster's own steps did.
 pub fn failed_status(report: &Report) -> ExitStatus {
     let well = |outcome: &Outcome| matches!(outcome, Outcome::Satisfied | Outcome::Changed);
@@ -113,7 +121,7 @@ mod tests {
             drain::DrainPolicy,
             event::Failure,
             op::Op,
-            plan::{Chain, Change, Item, Verdict},
+            plan::{Chain, Change, Item},
             step::StepId,
         },
     };

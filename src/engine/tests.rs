@@ -3,6 +3,7 @@
 mod gates;
 mod maintain;
 mod nodes;
+mod recorder;
 mod restore;
 mod simulation;
 mod upgrade;
@@ -21,6 +22,7 @@ use futures::{
 };
 use tokio::sync::mpsc::UnboundedReceiver;
 
+pub use self::recorder::Recorder;
 use super::{
     run::{Ops, Report, Stop},
     *,
@@ -53,102 +55,6 @@ use crate::{
         fake::{FakeConnector, FakeNode, says},
     },
 };
-
-/// An operator that records all messages.
-#[derive(Default)]
-pub struct Recorder {
-    messages: RefCell<Vec<String>>,
-    events: Arc<Mutex<Vec<Event>>>,
-    /// For each question, whether it was answered in advance.
-    approvals: RefCell<Vec<Approval>>,
-    /// For each run, the command that continues it.
-    commands: RefCell<Vec<String>>,
-    /// The plan of the last run.
-    running: Arc<Mutex<Plan>>,
-    /// Refuse to confirm.
-    refuses: bool,
-    /// Interrupt the run once its first op has started.
-    interrupts: bool,
-}
-
-impl Operator for &Recorder {
-    fn say(&self, line: &str) {
-        self.messages.borrow_mut().push(line.to_owned());
-    }
-
-    fn note(&self, notice: &Notice) {
-        self.say(&notice.text);
-    }
-
-    fn plan(&self, _: &Plan) -> Result<(), Failure> {
-        self.say("plan");
-        Ok(())
-    }
-
-    fn preview(&self, _: &Plan) {
-        self.say("preview");
-    }
-
-    fn confirm(&self, _: &Survey, _: &Plan, approval: Approval, _: Option<&NodeName>) -> Result<(), Error> {
-        self.say("confirm");
-        self.approvals.borrow_mut().push(approval);
-        if self.refuses { Err(Error::new("change the machines").exit(ExitStatus::Interrupted)) } else { Ok(()) }
-    }
-
-    fn confirm_by_name(&self, attempted: &str, _: &str, name: &str, _: &ClusterSpec) -> Result<(), Error> {
-        self.say(&format!("type {name}"));
-        if self.refuses { Err(Error::new(attempted).exit(ExitStatus::Interrupted)) } else { Ok(()) }
-    }
-
-    fn progress(&self) -> Box<dyn Fn(u64, u64)> {
-        Box::new(|_, _| {})
-    }
-
-    fn follow(
-        &self,
-        holder: &Holder,
-        plan: &Plan,
-        mut events: UnboundedReceiver<Stamped>,
-        stop: Stop,
-    ) -> Result<BoxFuture<'static, ()>, Failure> {
-        self.commands.borrow_mut().push(holder.command.clone());
-        self.running.lock().unwrap().clone_from(plan);
-        let (seen, interrupts) = (Arc::clone(&self.events), self.interrupts);
-        Ok(async move {
-            while let Some(Stamped { event, .. }) = events.recv().await {
-                if interrupts && matches!(event, Event::OpStarted { .. }) {
-                    stop.request();
-                }
-                seen.lock().unwrap().push(event);
-            }
-        }
-        .boxed())
-    }
-
-    fn summarise(&self, _: &Report) {
-        self.say("summary");
-    }
-
-    fn unchanged(&self, _: &Plan) {
-        self.say("unchanged");
-    }
-}
-
-impl Recorder {
-    /// The session of `kbootstrap up` with this operator.
-    fn session<'a>(&'a self, inventory: &'a Path) -> Session<'a> {
-        Session {
-            inventory,
-            command: "kbootstrap up -f prod.toml".to_owned(),
-            plan_command: "kbootstrap plan".to_owned(),
-            mode: Mode::Run,
-            approval: Approval::Ask,
-            expect: None,
-            wait: None,
-            operator: Rc::new(self),
-        }
-    }
-}
 
 /// A cluster of `cp1` and `w1`, with the state and the plan of each observation.
 struct World {
@@ -510,4 +416,20 @@ async fn plan_that_needs_only_the_machines_runs_although_the_state_is_unknown() 
     let operator = Recorder::default();
     assert_eq!(world.run(&operator).await, Ok(ExitStatus::Done));
     assert_eq!(*operator.messages.borrow(), ["preview", "confirm", "summary"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn pod_that_misses_a_probe_after_the_run_gets_a_minute() {
+    let run = async |after: Vec<Plan>| {
+        let plans = [changes(&["cp1"]), changes(&["cp1"])].into_iter().chain(after);
+        let node = locked("cp1").on_follow("systemd-run", frames(&DONE));
+        World::new([node], plans.map(|plan| (live(), plan))).run(&Recorder::default()).await
+    };
+    let call = ClusterOp::HealthCheck { nodes: Vec::new(), control_planes: Vec::new(), members: 1, probe: None };
+    let (diff, ops) = (vec!["~ kube-apiserver isn't ready".into()], vec![Op::new("test", "", Work::Cluster(call), 1)]);
+    let items = vec![item("cluster.health-check", Verdict::Change(Changes { diff, ops, disrupts: None }))];
+    let unhealthy = Plan { chains: vec![Chain { owner: Owner::Cluster, items }], ..Plan::default() };
+    assert_eq!(run(vec![unhealthy.clone(), unhealthy.clone(), changes(&[])]).await, Ok(ExitStatus::Done));
+    assert!(run(vec![unhealthy; 21]).await.unwrap_err().contains("still differ: cluster cluster.health-check"));
+    assert!(run(vec![changes(&["cp1"])]).await.unwrap_err().contains("still differ: cp1 os.test"));
 }

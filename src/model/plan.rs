@@ -9,7 +9,7 @@ use sha2::{Digest, Sha256};
 use super::{
     hex::hex,
     name::NodeName,
-    op::{Finding, Impact, Late, Op},
+    op::{ClusterOp, Finding, Impact, Late, Op, Work},
     step::StepId,
 };
 
@@ -261,6 +261,11 @@ impl Chain {
 }
 
 impl Item {
+    /// Whether it runs the health check.
+    pub fn checks_health(&self) -> bool {
+        self.verdict.ops().iter().any(|op| matches!(op.work, Work::Cluster(ClusterOp::HealthCheck { .. })))
+    }
+
     /// An item without gates.
     pub fn new(step: StepId, title: impl Into<String>, verdict: Verdict) -> Self {
         Self { step, title: title.into(), verdict, waits: Vec::new(), opens: Opens::default(), turn: None }

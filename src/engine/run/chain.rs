@@ -159,7 +159,7 @@ impl<'a> Walk<'a> {
         }
         self.flush().await?;
         // A failed node makes the health check fail anyway, so skip it.
-        if let Some(blocker) = self.gates.failed_node().filter(|_| checks_health(item)) {
+        if let Some(blocker) = self.gates.failed_node().filter(|_| item.checks_health()) {
             self.skip(blocker);
             return Ok(());
         }
@@ -290,11 +290,6 @@ impl<'a> Walk<'a> {
 /// Whether an item changes the user's manifests.
 fn applies_sets(item: &Item) -> bool {
     item.verdict.ops().iter().any(|op| matches!(op.work, Work::Cluster(ClusterOp::ApplySet(_))))
-}
-
-/// Whether an item is the health check.
-fn checks_health(item: &Item) -> bool {
-    item.verdict.ops().iter().any(|op| matches!(op.work, Work::Cluster(ClusterOp::HealthCheck { .. })))
 }
 
 /// The hint for most interruptions.

@@ -141,7 +141,9 @@ impl<'a> Change<'a> {
         if plan.extent == Extent::Repair && !is_last {
             return Ok(Ended::Continues);
         }
-        let last = self.last_look(workflow, connections).await?;
+        let last = self.look(workflow, connections, Keep::ControlPlanes).await?;
+        // On busy machines, a pod may miss a probe right after the health check.
+        let last = self.retry(last, workflow, Keep::ControlPlanes, only_symptom).await?;
         let left = unsatisfied(&last.plan);
         if !left.is_empty() && plan.extent == Extent::Postpones && !is_last {
             return Ok(Ended::Continues);
@@ -171,21 +173,6 @@ impl<'a> Change<'a> {
         }
         let plan = newer::refusal(&survey.spec, &survey.observations).unwrap_or(plan);
         Ok(Planned { survey, plan: check::unless_unsafe(plan), rules })
-    }
-
-    /// Observes after a run. On busy machines, a pod may miss a probe right after the health check, so that alone is retried for
-    /// a minute.
-    async fn last_look(&self, workflow: &mut impl Workflow, open: Connections) -> Result<Planned, Failure> {
-        let end = Instant::now() + STARTING;
-        let mut now = self.look(workflow, open, Keep::ControlPlanes).await?;
-        if let Some(symptom) = only_symptom(&now.plan) {
-            self.operator.say(&format!("the cluster may still be starting; retrying for a minute: {symptom}"));
-        }
-        while only_symptom(&now.plan).is_some() && Instant::now() < end {
-            tokio::time::sleep(Duration::from_secs(3)).await;
-            now = self.look(workflow, now.survey.connections, Keep::ControlPlanes).await?;
-        }
-        Ok(now)
     }
 
     /// Observes everything. If all control planes answer but the cluster doesn't, it retries for a minute: after a reboot or an
@@ -219,18 +206,28 @@ impl<'a> Change<'a> {
 
     /// Retries a refused plan for a minute. Work left running by an interrupted run has just ended, and its last op may have
     /// restarted an etcd member or an API server.
-    async fn come_up(&self, mut now: Planned, workflow: &mut impl Workflow) -> Result<Planned, Failure> {
+    async fn come_up(&self, now: Planned, workflow: &mut impl Workflow) -> Result<Planned, Failure> {
+        self.retry(now, workflow, Keep::All, |plan| Some(&plan.refusals().next()?.2.reason)).await
+    }
+
+    /// Observes again for up to a minute, as long as the plan gives a reason to.
+    async fn retry(
+        &self,
+        mut now: Planned,
+        workflow: &mut impl Workflow,
+        keep: Keep,
+        reason: fn(&Plan) -> Option<&str>,
+    ) -> Result<Planned, Failure> {
         let end = Instant::now() + STARTING;
         let mut said = false;
         loop {
-            let reason = now.plan.refusals().next().map(|(_, _, refusal)| refusal.reason.clone());
-            let Some(reason) = reason.filter(|_| Instant::now() < end) else { return Ok(now) };
+            let Some(reason) = reason(&now.plan).filter(|_| Instant::now() < end) else { return Ok(now) };
             if !said {
                 self.operator.say(&format!("the cluster may still be starting; retrying for a minute: {reason}"));
                 said = true;
             }
             tokio::time::sleep(Duration::from_secs(3)).await;
-            now = self.look(workflow, now.survey.connections, Keep::All).await?;
+            now = self.look(workflow, now.survey.connections, keep).await?;
         }
     }
 

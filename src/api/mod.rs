@@ -8,6 +8,7 @@ mod classify;
 mod client;
 mod edited;
 mod error;
+mod eviction;
 mod faults;
 mod kubeconfig;
 mod link;
@@ -24,6 +25,7 @@ pub(crate) mod view;
 pub(crate) mod watch;
 
 pub use admin_conf::{AdminConf, trusted_ca};
+pub use admission::dead_webhooks;
 pub use ask::ask;
 pub use classify::{Answer, Sight, classify};
 pub use client::client;

@@ -8,10 +8,15 @@ use ::kube::core::Selector;
 use k8s_openapi::api::certificates::v1::{CertificateSigningRequest, CertificateSigningRequestStatus};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 
-use super::{KubeError, SYSTEM, admission::dead_webhooks, all_node_pods, boots, edited, partial::Pod};
+use super::{
+    KubeError, SYSTEM,
+    admission::{dead_eviction_webhooks, dead_webhooks},
+    all_node_pods, boots, edited,
+    partial::Pod,
+};
 use crate::model::drain::Fate;
 use crate::model::name::NodeName;
-use crate::model::rolling::{Budget, DeadWebhook, DeprecatedApi, Rolling};
+use crate::model::rolling::{Budget, DeadWebhook, DeprecatedApi, Rolling, Stops};
 
 /// Reads all of it. `image` is that of test pods.
 ///
@@ -26,12 +31,19 @@ pub async fn rolling(client: &Client, image: &str) -> Result<Rolling, KubeError>
         edited::add_ons(client)
     )?;
     pods.retain(|(_, pod)| pod.fate(true) != Fate::Stays && !pod.ended);
-    let namespaces = pods.iter().map(|(_, pod)| pod.namespace.clone()).chain([SYSTEM.to_owned()]).collect();
-    let dead = |(namespace, message): (String, String)| {
+    let evicted: BTreeSet<String> = pods.iter().map(|(_, pod)| pod.namespace.clone()).collect();
+    let created = evicted.iter().cloned().chain([SYSTEM.to_owned()]).collect();
+    let (creations, evictions) =
+        tokio::join!(dead_webhooks(client, created, image), dead_eviction_webhooks(client, evicted));
+    let dead = |(namespace, message): (String, String), stops: Stops| {
         let nodes = pods.iter().filter(|(_, pod)| pod.namespace == namespace).map(|(node, _)| node.clone()).collect();
-        DeadWebhook { is_system: namespace == SYSTEM, namespace, message, nodes }
+        DeadWebhook { namespace, stops, message, nodes }
     };
-    let dead_webhooks = dead_webhooks(client, namespaces, image).await.into_iter().map(dead).collect();
+    let creations = creations.into_iter().map(|failed| {
+        let stops = if failed.0 == SYSTEM { Stops::SystemPods } else { Stops::Pods };
+        dead(failed, stops)
+    });
+    let dead_webhooks = creations.chain(evictions.into_iter().map(|failed| dead(failed, Stops::Evictions))).collect();
     pods.retain(|(_, pod)| pod.fate(true) != Fate::Leaves);
     Ok(Rolling { budgets, losing: pods, dead_webhooks, deprecated, boots, edited })
 }

@@ -1,6 +1,6 @@
 //! Where observations come from, and where ops on the API go. Tests put a simulated cluster here.
 
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 use futures::{FutureExt, future::LocalBoxFuture};
 
@@ -20,7 +20,7 @@ use crate::{
 /// The API's answer, later.
 pub type Asking<'a, T> = LocalBoxFuture<'a, Result<T, KubeError>>;
 
-/// A cluster, as workflows see it. They use it through the functions of [`Desired`] with the same names.
+/// A cluster, as workflows see it. They use it through the functions of [`Desired`].
 pub trait Backend {
     fn observe<'a>(&'a self, desired: &'a Desired, open: Connections, keep: Keep) -> LocalBoxFuture<'a, Survey>;
 
@@ -34,6 +34,9 @@ pub trait Backend {
         survey: &'a Survey,
         node: &'a NodeName,
     ) -> Asking<'a, Vec<NodeVolume>>;
+
+    /// Which of kbootstrap's own namespaces accept no pod because of a dead webhook, with the API's message.
+    fn webhooks<'a>(&'a self, desired: &'a Desired, survey: &'a Survey) -> Asking<'a, BTreeMap<String, String>>;
 
     /// The ops of one run.
     fn ops(&self, desired: &Desired, setup: Setup) -> Arc<dyn Ops>;
@@ -62,6 +65,10 @@ impl Backend for Real {
         node: &'a NodeName,
     ) -> Asking<'a, Vec<NodeVolume>> {
         desired.ask_volumes(survey, node).boxed_local()
+    }
+
+    fn webhooks<'a>(&'a self, desired: &'a Desired, survey: &'a Survey) -> Asking<'a, BTreeMap<String, String>> {
+        desired.ask_webhooks(survey).boxed_local()
     }
 
     fn ops(&self, desired: &Desired, setup: Setup) -> Arc<dyn Ops> {

@@ -8,6 +8,7 @@ use super::{
     Desired, Failure, Keep, MayChange, Mode, Needs, Operator, Rules, Session, Survey, Workflow, ca,
     ending::{as_expected, failed_status, finished, has_refusals, left_behind, not_reached, only_symptom, unsatisfied},
     execute::{Connections, execute, wait_for_found},
+    faults,
     locks::{self, Quorum, Taking},
     run::ChainReport,
 };
@@ -21,7 +22,6 @@ use crate::{
         name::NodeName,
         node::NodeSpec,
         observe::Observation,
-        op::{ClusterOp, Work},
         plan::{Extent, Notice, Owner, Plan, RefusalCause},
     },
     node::etcd_takeover,
@@ -163,9 +163,7 @@ impl<'a> Change<'a> {
     async fn look(&self, workflow: &mut impl Workflow, open: Connections, keep: Keep) -> Result<Planned, Failure> {
         let survey = self.desired.observe(open, keep).await;
         let mut plan = workflow.plan(self, &survey).await?;
-        if let Some(live) = survey.cluster.live().filter(|_| waits_for_nodes(&plan)) {
-            plan.notices.extend(live.faults.notices());
-        }
+        faults::warn(self.desired, &survey, &mut plan).await;
         let rules = workflow.rules();
         // A cluster that is being deleted doesn't have to match the inventory.
         if rules.quorum == Quorum::Majority {
@@ -298,13 +296,6 @@ impl<'a> Change<'a> {
 /// The status of a run that leaves this plan, which has no changes.
 fn done(plan: &Plan) -> ExitStatus {
     if plan.extent == Extent::Postpones { ExitStatus::Partial } else { ExitStatus::Done }
-}
-
-/// Whether the plan checks nodes after their change, which the faults of others could be mistaken for.
-fn waits_for_nodes(plan: &Plan) -> bool {
-    plan.items()
-        .flat_map(|(_, item)| item.verdict.ops())
-        .any(|op| matches!(op.work, Work::Cluster(ClusterOp::Settle(_))))
 }
 
 /// Whether a batch of an interrupted run is still running on any node.

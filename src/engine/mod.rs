@@ -10,6 +10,7 @@ mod desired;
 mod ending;
 mod execute;
 mod failure;
+mod faults;
 mod locks;
 mod operator;
 mod preflight;

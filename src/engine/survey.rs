@@ -15,7 +15,7 @@ use crate::{
     gather::{self, Ask, Gathered, Looked},
     model::{
         cluster::ClusterSpec,
-        drain::{NodePod, NodeVolume},
+        drain::{HEALTH_CHECK_NAMESPACE, NodePod, NodeVolume},
         etcd::EtcdLayout,
         live::Cluster,
         name::NodeName,
@@ -116,30 +116,36 @@ impl Desired {
     }
 
     pub(super) async fn ask_rolling(&self, survey: &Survey) -> Result<Rolling, KubeError> {
-        let Some(conf) = &survey.admin_conf else { return Err(KubeError::Unreachable { tried: Vec::new() }) };
         let image = render::images::health_check(&self.spec).to_string();
-        ask_patiently(Arc::new(self.link()), conf, async |client| api::rolling(&client, &image).await).await
+        self.ask(survey, None, async |client| api::rolling(&client, &image).await).await
+    }
+
+    pub(super) async fn ask_webhooks(&self, survey: &Survey) -> Result<BTreeMap<String, String>, KubeError> {
+        let image = render::images::health_check(&self.spec).to_string();
+        let own = || [api::SYSTEM, HEALTH_CHECK_NAMESPACE].map(String::from).into();
+        self.ask(survey, None, async |client| Ok(api::dead_webhooks(&client, own(), &image).await)).await
     }
 
     pub(super) async fn ask_pods(&self, survey: &Survey, leaving: &NodeName) -> Result<Vec<NodePod>, KubeError> {
-        self.ask_without(survey, leaving, async |client| api::node_pods(&client, leaving).await).await
+        self.ask(survey, Some(leaving), async |client| api::node_pods(&client, leaving).await).await
     }
 
     pub(super) async fn ask_volumes(&self, survey: &Survey, leaving: &NodeName) -> Result<Vec<NodeVolume>, KubeError> {
         let Some(live) = survey.cluster.live() else { return Ok(Vec::new()) };
-        self.ask_without(survey, leaving, async |client| api::node_volumes(&client, live, leaving).await).await
+        self.ask(survey, Some(leaving), async |client| api::node_volumes(&client, live, leaving).await).await
     }
 
-    /// The request goes through a control plane that stays, if one is connected.
-    async fn ask_without<T>(
+    /// The request goes through a control plane that serves and stays, if one is connected.
+    async fn ask<T>(
         &self,
         survey: &Survey,
-        leaving: &NodeName,
+        leaving: Option<&NodeName>,
         question: impl AsyncFn(::kube::Client) -> Result<T, KubeError>,
     ) -> Result<T, KubeError> {
         let Some(conf) = &survey.admin_conf else { return Err(KubeError::Unreachable { tried: Vec::new() }) };
         let link = Arc::new(self.link());
-        let stays = |name: &NodeName| name != leaving && self.spec.node(name).is_some_and(NodeSpec::is_control_plane);
+        let serves = |name: &NodeName| matches!(survey.observations.get(name), Some(Observation::Seen(seen)) if seen.facts.kubernetes.serves());
+        let stays = |name: &NodeName| Some(name) != leaving && serves(name);
         if let Some((name, connection)) = survey.connections.iter().find(|(name, _)| stays(name)) {
             link.adopt(name, Some(Arc::clone(connection))).await;
         }

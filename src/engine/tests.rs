@@ -163,6 +163,10 @@ impl Backend for States {
         Real.volumes(desired, survey, node)
     }
 
+    fn webhooks<'a>(&'a self, desired: &'a Desired, survey: &'a Survey) -> Asking<'a, BTreeMap<String, String>> {
+        Real.webhooks(desired, survey)
+    }
+
     fn ops(&self, desired: &Desired, setup: Setup) -> Arc<dyn Ops> {
         Real.ops(desired, setup)
     }

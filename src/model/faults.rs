@@ -4,6 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{live::LiveNode, name::NodeName, plan::Notice};
 
+/// The hint for an admission webhook that doesn't answer.
+pub const REPAIR_WEBHOOK: &str = "repair that webhook, or delete it. \
+    `kubectl get mutatingwebhookconfigurations,validatingwebhookconfigurations` lists them";
+
 /// The faults of one observation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Faults {

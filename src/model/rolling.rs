@@ -42,16 +42,26 @@ pub struct Edited {
     pub fields: Vec<String>,
 }
 
-/// A namespace in which no pod can be created, because an admission webhook doesn't answer.
+/// An admission webhook that doesn't answer, for one namespace.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct DeadWebhook {
     pub namespace: String,
-    /// Whether it's the namespace of the control planes' static pods.
-    pub is_system: bool,
+    pub stops: Stops,
     /// From the API server, with the webhook's name.
     pub message: String,
     /// The nodes with pods of that namespace that a drain evicts.
     pub nodes: BTreeSet<NodeName>,
+}
+
+/// What fails without a webhook.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+pub enum Stops {
+    /// Creating pods.
+    #[default]
+    Pods,
+    /// Creating pods in the namespace of the control planes' static pods.
+    SystemPods,
+    Evictions,
 }
 
 /// A PodDisruptionBudget in its current state.

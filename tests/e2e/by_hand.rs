@@ -46,8 +46,20 @@ fn upgrade_is_refused(lab: &Lab) {
     let refused = lab.kb("upgrade --to 1.31.4 --yes").failure(1);
     assert!(refused.contains("\"dead.example.com\"") && refused.contains("kube-scheduler.yaml.bak"), "{refused}");
     assert!(lab.kb("plan").success().contains("kube-scheduler.yaml.bak"));
-    lab.kubectl("cp1", "delete validatingwebhookconfiguration dead").success();
     lab.root("cp1", "rm /etc/kubernetes/manifests/kube-scheduler.yaml.bak");
+
+    lab.root("w1", "sysctl -qw net.ipv4.ip_forward=0");
+    let planned = lab.kb("plan").success();
+    assert!(planned.contains("none can be created in the namespace kbootstrap-health-check"), "{planned}");
+    lab.root("w1", "sysctl -qw net.ipv4.ip_forward=1");
+    lab.kubectl("cp1", "delete validatingwebhookconfiguration dead").success();
+
+    create(lab, &DEAD_WEBHOOK.replace(r#"["pods"]"#, r#"["pods/eviction"]"#));
+    until("the API server knows the webhook", Duration::from_secs(30), || !lab.kb("reboot --plan").ok());
+    let refused = lab.kb("reboot --yes").failure(1);
+    assert!(refused.contains("no pod can be evicted in the namespace kube-system"), "{refused}");
+    lab.kb("reboot --plan --on-blocked force").success();
+    lab.kubectl("cp1", "delete validatingwebhookconfiguration dead").success();
 }
 
 fn machine_with_another_address_is_moved(lab: &Lab) {

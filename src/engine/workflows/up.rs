@@ -5,7 +5,7 @@ use std::path::Path;
 use super::witness;
 use crate::{
     api::AdminConf,
-    engine::{Change, Connections, Desired, Failure, Keep, MayChange, Session, Survey, Workflow},
+    engine::{Change, Connections, Desired, Failure, Keep, MayChange, Session, Survey, Workflow, faults},
     error::ExitStatus,
     inventory,
     model::{cluster::ClusterSpec, plan::Plan, rolling::RollTerms},
@@ -35,7 +35,8 @@ pub async fn preview(desired: &Desired, inventory: &Path) -> Plan {
         return refusal;
     }
     let plan = build(desired, &survey, inventory).await;
-    let plan = plan::expiry::renewal(&desired.input(&survey), &plan).unwrap_or(plan);
+    let mut plan = plan::expiry::renewal(&desired.input(&survey), &plan).unwrap_or(plan);
+    faults::warn(desired, &survey, &mut plan).await;
     plan::check::unless_unsafe(desired.unless_keys_changed(plan, &survey, inventory, MayChange::Nothing))
 }
 

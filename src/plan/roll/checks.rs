@@ -8,9 +8,10 @@ use crate::{
         cluster::ClusterSpec,
         drain::OnBlocked,
         facts::Kubernetes,
+        faults::REPAIR_WEBHOOK,
         name::NodeName,
         plan::{Item, Notice, Refusal},
-        rolling::{Budget, DeadWebhook},
+        rolling::{Budget, DeadWebhook, Stops},
         words::first_of,
     },
     plan::checked,
@@ -25,7 +26,7 @@ impl Roll<'_> {
         let webhook = self.dead_webhook(drained).filter(|_| !self.is_resumed());
         vec![
             checked(&self.id("local-data"), "no pod loses data when its node is drained", self.local_data(drained)),
-            checked(&self.id("webhooks"), "evicted pods can be created again", webhook),
+            checked(&self.id("webhooks"), "pods can be evicted, and created again", webhook),
         ]
     }
 
@@ -52,12 +53,16 @@ impl Roll<'_> {
     }
 
     fn dead_webhook(&self, drained: &BTreeSet<NodeName>) -> Option<Refusal> {
-        let matters = |dead: &&DeadWebhook| !drained.is_empty() && (dead.is_system || !dead.nodes.is_disjoint(drained));
+        let matters = |dead: &&DeadWebhook| match dead.stops {
+            Stops::SystemPods => !drained.is_empty(),
+            Stops::Evictions if self.terms.drain.on_blocked == OnBlocked::Force => false,
+            Stops::Pods | Stops::Evictions => !dead.nodes.is_disjoint(drained),
+        };
         let dead = self.rolling.dead_webhooks.iter().find(matters)?;
+        let verb = if dead.stops == Stops::Evictions { "evicted" } else { "created" };
         Some(Refusal::new(
-            format!("no pod can be created in the namespace {}: {}", dead.namespace, dead.message),
-            "repair that webhook, or delete it. `kubectl get mutatingwebhookconfigurations,validatingwebhookconfigurations` \
-             lists them",
+            format!("no pod can be {verb} in the namespace {}: {}", dead.namespace, dead.message),
+            REPAIR_WEBHOOK,
         ))
     }
 

@@ -6,12 +6,9 @@ use ::kube::Client;
 use ::kube::api::{Api, DeleteParams, Preconditions};
 use ::kube::core::Status;
 use futures::future::join_all;
-use http::Request;
-use http::header::CONTENT_TYPE;
-use serde_json::json;
 
 use crate::api::ops::session::Session;
-use crate::api::{KubeError, partial::Pod};
+use crate::api::{KubeError, eviction, partial::Pod};
 use crate::model::drain::NodePod;
 
 /// Requests in flight at once.
@@ -37,26 +34,14 @@ pub(super) async fn evict(session: &Session, pods: &[&NodePod]) -> Result<BTreeM
 
 /// `None` if the pod is being evicted or is already gone, otherwise the reason why it can't be evicted now.
 async fn evict_one(client: Client, pod: &NodePod) -> Result<Option<String>, KubeError> {
-    let what = || format!("evict pod {pod}");
-    let (namespace, name) = (&pod.namespace, &pod.name);
-    let eviction = json!({
-        "apiVersion": "policy/v1",
-        "kind": "Eviction",
-        "metadata": {"namespace": namespace, "name": name},
-        // Only this pod, never its replacement: a StatefulSet gives the replacement the same name.
-        "deleteOptions": of_uid(pod),
-    });
-    let request = Request::post(format!("/api/v1/namespaces/{namespace}/pods/{name}/eviction"))
-        .header(CONTENT_TYPE, "application/json")
-        .body(eviction.to_string().into_bytes())
-        .map_err(|error| KubeError::Broken { what: what(), cause: error.to_string() })?;
-    match client.request::<Status>(request).await {
-        Ok(_) => Ok(None),
+    // Only this pod, never its replacement: a StatefulSet gives the replacement the same name.
+    match eviction::evict(&client, &pod.namespace, &pod.name, &of_uid(pod)).await {
+        Ok(()) => Ok(None),
         Err(::kube::Error::Api(status)) if blocker(&status).is_some() => Ok(blocker(&status)),
         Err(::kube::Error::Api(status)) if matches!(status.code, 404 | 409) => Ok(None),
         // The namespace is being deleted, and the pod with it.
         Err(::kube::Error::Api(status)) if has_cause(&status, "NamespaceTerminating") => Ok(None),
-        Err(error) => Err(KubeError::new(what(), error)),
+        Err(error) => Err(KubeError::new(format!("evict pod {pod}"), error)),
     }
 }
 

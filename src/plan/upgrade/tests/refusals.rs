@@ -131,6 +131,16 @@ fn loss_on_a_worker_that_skips_this_version_is_refused_at_once() {
 }
 
 #[test]
+fn dead_webhook_for_evictions_is_refused_unless_drains_are_forced() {
+    let mut world = World::new("1.31.13");
+    let (namespace, message, nodes) = ("shop".into(), "failed calling webhook".into(), [name("w1")].into());
+    world.rolling.dead_webhooks = vec![DeadWebhook { namespace, stops: Stops::Evictions, message, nodes }];
+    assert!(world.refused("upgrade.webhooks").starts_with("no pod can be evicted in the namespace shop"));
+    world.terms.drain.on_blocked = OnBlocked::Force;
+    assert_eq!(world.plan().refusals().count(), 0);
+}
+
+#[test]
 fn dead_webhook_is_refused_unless_a_node_was_left_cordoned() {
     let mut world = World::new("1.31.13");
     let dead =

@@ -1,7 +1,7 @@
 //! `kubeadm upgrade`: static pods, certificates, and the configuration in the cluster that kubelets read.
 
 use super::{BEGUN, Context, stamp_path, target};
-use crate::model::op::Op;
+use crate::model::{image::ImageRef, op::Op, version::KubeVersion};
 use crate::node::{etcd_guard, policies};
 use crate::render;
 use crate::shell;
@@ -57,6 +57,7 @@ pub fn upgrade(verb: Verb, etcd: Etcd, context: &Context<'_>) -> Op {
     let patch = render::coredns::patch(context.spec).filter(|_| takes_patch);
     let policies = if context.node.is_control_plane() { policies::write(context.spec) } else { String::new() };
     let socket = context.spec.runtime_of(context.node).cri_socket().to_string();
+    let pause_image = context.spec.release.pause_image(&context.spec.image_repository);
     let upgrade = shell::file(
         include_str!("kubeadm.sh"),
         &[
@@ -71,9 +72,36 @@ pub fn upgrade(verb: Verb, etcd: Etcd, context: &Context<'_>) -> Op {
             ("kb_ignored", &ignored.join(",")),
             ("kb_stamp", &stamp_path()),
             ("kb_begun", &BEGUN),
-            ("kb_pause_image", &context.spec.release.pause_image(&context.spec.image_repository)),
+            ("kb_pause_edit", &pause_edit(target(context), &pause_image)),
         ],
     );
     let op = op::node("kubeadm.upgrade", what, policies + &upgrade, UPGRADE_S).needs_turn();
     if etcd == Etcd::Changes { etcd_guard::guarded(op) } else { op }
+}
+
+/// sed's command for the pause image in kubelet's flags, which kubeadm writes at init and join, and never updates. With the old
+/// image there, kubelet's garbage collection would delete the one in use. Only kubeadm 1.35 removes the flag, and a worker may
+/// skip that version.
+fn pause_edit(version: KubeVersion, image: &ImageRef) -> String {
+    match version.has_pause_flag() {
+        true => format!(r#"s#\(--pod-infra-container-image=\)[^ "]*#\1{image}#"#),
+        false => r#"s# *--pod-infra-container-image=[^ "]*##"#.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_pause_flag_is_updated_until_kubelet_refuses_it() {
+        let edited = |version: &str| {
+            let edit = pause_edit(version.parse().unwrap(), &"example.com/pause:3.10".parse().unwrap());
+            let flags = r#"ARGS="--node-ip=10.0.0.1 --pod-infra-container-image=registry.k8s.io/pause:3.9""#;
+            let sed = ["-c", r#"printf %s "$0" | sed "$1""#, flags, &edit];
+            String::from_utf8(std::process::Command::new("sh").args(sed).output().unwrap().stdout).unwrap()
+        };
+        assert_eq!(edited("1.34.3"), r#"ARGS="--node-ip=10.0.0.1 --pod-infra-container-image=example.com/pause:3.10""#);
+        assert_eq!(edited("1.37.3"), r#"ARGS="--node-ip=10.0.0.1""#);
+    }
 }

@@ -35,11 +35,7 @@ fi
 # kubeadm copies all of etcd's data for each upgrade, and never deletes it. kbootstrap has taken a snapshot.
 find /etc/kubernetes -path '/etc/kubernetes/tmp/kubeadm-backup-etcd-*' -prune -newer "$kb_stamp" -exec rm -rf {} +
 
-# kubeadm writes the pause image into kubelet's flags at init and join, and never updates it. With the old image there,
-# kubelet's garbage collection would keep that one and delete the one in use.
-if [ -e /var/lib/kubelet/kubeadm-flags.env ]; then
-  sed -i 's#\(--pod-infra-container-image=\)[^ "]*#\1'"$kb_pause_image#" /var/lib/kubelet/kubeadm-flags.env
-fi
+[ ! -e /var/lib/kubelet/kubeadm-flags.env ] || sed -i "$kb_pause_edit" /var/lib/kubelet/kubeadm-flags.env
 
 kb_flush
 kb_write "$kb_stamp" 644 root:root echo "$kb_tag $kb_verb"

@@ -14,7 +14,7 @@ pub const ASKED: &str = ":updates";
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Updates {
     pub packages: BTreeSet<Update>,
-    /// Packages with a newer version that isn't installed: they are held, or would remove another one.
+    /// Packages with a newer version that isn't installed: they are held, are phased, or would remove another one.
     pub kept: BTreeSet<String>,
     /// Whether an installation was interrupted.
     pub unfinished: bool,
@@ -101,6 +101,7 @@ fn word(text: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::step::testing::{programs, sh_with};
 
     #[test]
     fn lines_of_apt_are_read() {
@@ -114,6 +115,17 @@ mod tests {
             ["~ libc6:i386: 2.39-0ubuntu8.3 -> 2.39-0ubuntu8.4", "+ linux-image-6.8.0-51-generic (6.8.0-51.52)"]
         );
         assert!(updates.kept.contains("containerd"));
+    }
+
+    #[test]
+    fn held_and_phased_updates_are_named() {
+        let folder = tempfile::tempdir().unwrap();
+        let lists = "The following upgrades have been deferred due to phasing:\n  netplan.io python3-netplan\n\
+            The following packages have been kept back:\n  containerd\nThe following packages will be upgraded:\n  vim";
+        let path = programs(folder.path(), &[("apt-get", &format!("echo '{lists}'")), ("dpkg-query", ":")]);
+        let Read::Command { script, .. } = read(&[], false) else { panic!("a command") };
+        let kept = parse(&sh_with(&script, &[("PATH", &path)]).unwrap()).unwrap().kept;
+        assert_eq!(Vec::from_iter(kept), ["containerd", "netplan.io", "python3-netplan"]);
     }
 
     #[test]

@@ -110,7 +110,8 @@ fn notices(context: &Context<'_>, updates: &Updates) -> Vec<Notice> {
     let kept = updates.kept.iter().map(String::as_str).filter(|name| of_kubernetes.iter().all(|it| it.name != *name));
     let kept = kept.collect::<Vec<_>>().join(", ");
     let kept = (!kept.is_empty()).then(|| {
-        let text = format!("these updates are left out, because they are held or would remove a package: {kept}");
+        let text =
+            format!("these updates are left out, because they are held, are phased or would remove a package: {kept}");
         notice(text, "to update the container runtime, set `version` under [runtime], and run `kbootstrap up`")
     });
     let stale = updates.stale.as_ref().map(|why| {

@@ -46,7 +46,9 @@ kb_has_fix() {
 
 # Unlike dist-upgrade, this never removes a package.
 kb_simulate --with-new-pkgs upgrade
-sed -n '/^The following packages have been kept back:/,/^[^ ]/s/^  *//p' "$kb_work/log" | tr ' ' '\n' | sed 's/^/kept /'
+# Ubuntu 22.04 has phased updates in the first list, later releases in the second.
+awk '/^[^ ]/ { listed = /^The following (packages have been kept back|upgrades have been deferred due to phasing):/; next }
+  listed { for (i = 1; i <= NF; i++) print "kept", $i }' "$kb_work/log"
 sed -n 's/^Inst \([^ ]*\) \[\([^ ]*\)\] (\([^ ]*\) .*/\1 \2 \3/p' "$kb_work/log" > "$kb_work/upgrades"
 if [ "$kb_security_only" = true ]; then
   cut -d ' ' -f 1 "$kb_work/upgrades" | xargs -r apt-cache -c "$kb_work/apt.conf" madison > "$kb_work/versions"

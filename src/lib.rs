@@ -33,6 +33,7 @@
 //! | something that kubeadm, the kubelet or etcd need on a machine | `node/NAME.rs` |
 //! | an object in the cluster | `cluster/NAME.rs`, with its YAML from `render/` |
 //! | a component of the platform | `playbooks/platform/NAME/`, without any code |
+//! | a source of manifests | `platform/` |
 //! | an inventory key | `inventory/keys.rs`, then follow the compiler errors |
 //! | a Kubernetes version | `model/release.rs` |
 //!
@@ -62,10 +63,11 @@ pub mod node;
 pub mod plan;
 // row 8: access to a node: observe, probe, or change it
 pub mod transport;
-// row 9: work on many nodes
+// row 9: work on many nodes, and the manifests of the platform
 pub mod backup;
 pub mod exec;
 pub mod gather;
+pub mod platform;
 // row 10: the Kubernetes API, and the ops that need it
 pub mod api;
 // row 11: lock, observe, plan, confirm, run, observe again

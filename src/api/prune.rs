@@ -28,6 +28,9 @@ const KEPT: [&str; 7] = [
 /// Annotations of objects that other tools applied: `kubectl apply` or Argo CD, and Helm.
 const APPLIED: [&str; 2] = ["kubectl.kubernetes.io/last-applied-configuration", "meta.helm.sh/release-name"];
 
+/// The annotation of objects that Helm never deletes, such as the Secret with the password of a database.
+const HELM_KEEPS: (&str, &str) = ("helm.sh/resource-policy", "keep");
+
 /// cert-manager's cainjector applies only the CA of a webhook that others created.
 const CA_INJECTOR: &str = "cert-manager-cainjector";
 
@@ -72,6 +75,8 @@ pub(crate) fn stays(
         || object.managed_fields.iter().flatten().any(applies);
     if KEPT.contains(&name.kind.as_str()) {
         Some("kbootstrap never deletes this kind")
+    } else if object.annotations.iter().flatten().any(|(key, value)| (key.as_str(), value.trim()) == HELM_KEEPS) {
+        Some("its chart says to keep it")
     } else if label.is_none_or(|label| label != set) {
         Some("it no longer has the label of its set")
     } else if is_applied {
@@ -143,6 +148,7 @@ mod tests {
             assert!(why("Service", json!({"annotations": {applied: "{}"}})).unwrap().contains("another tool"));
         }
         assert!(why("Service", json!({"labels": {SET: "other"}})).unwrap().contains("label"));
+        assert!(why("Secret", json!({"annotations": {"helm.sh/resource-policy": "keep"}})).unwrap().contains("chart"));
         assert!(why("StatefulSet", json!({"uid": "7"})).unwrap().contains("PersistentVolumeClaim"));
         for kind in KEPT {
             assert!(why(kind, json!({})).is_some(), "{kind}");

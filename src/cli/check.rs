@@ -7,13 +7,15 @@ use std::path::PathBuf;
 
 pub use summary::table;
 
-use super::{Format, Inventory, Output, kustomize};
+use super::{Format, Inventory, Output};
 use crate::engine::Failure;
 use crate::error::ExitStatus;
 use crate::facts::openpgp::PublicKey;
-use crate::inventory::{self, Count, Refusal, manifests};
+use crate::inventory::{self, Count, Refusal};
 use crate::model::cluster::{ClusterSpec, RuntimeKind};
-use crate::model::manifest::ManifestFolder;
+use crate::model::manifest::Entry;
+use crate::platform::manifests;
+use crate::platform::programs::{Installed, needs_download};
 use crate::ui::json::check::Document;
 
 /// Check an inventory offline
@@ -43,9 +45,9 @@ impl Check {
         };
         let spec = match loaded {
             Ok(spec) => {
-                let here: Vec<ManifestFolder> =
-                    spec.manifests.iter().filter(|set| set.path.exists()).cloned().collect();
-                let sets = manifests::read(&spec.components, &here, spec.release.kubernetes, &kustomize::render);
+                let is_here = |it: &&Entry| it.source.paths().iter().all(|path| path.exists()) && !needs_download(&it.source);
+                let here: Vec<Entry> = spec.manifests.iter().filter(is_here).cloned().collect();
+                let sets = manifests::read(&spec.components, &here, spec.release.kubernetes, &Installed);
                 sets.map(|sets| ([warnings(&spec), manifests::warnings(&sets)].concat(), spec))
             }
             Err(Refusal::Invalid(problems)) => Err(vec![*problems]),
@@ -71,13 +73,16 @@ impl Check {
 /// no errors, since other machines may run other commands.
 fn warnings(spec: &ClusterSpec) -> Vec<String> {
     let keys = spec.nodes.iter().flat_map(|node| &node.ssh.keys);
-    let others = spec.backup.s3.iter().map(|s3| &s3.credentials).chain(spec.manifests.iter().map(|set| &set.path));
+    let others =
+        spec.backup.s3.iter().map(|s3| &s3.credentials).chain(spec.manifests.iter().flat_map(|set| set.source.paths()));
     let images = spec.images.ca.iter().chain(&spec.images.credentials);
     let cas = spec.ca_files().map(|(_, ca)| &ca.path);
     let downloads = spec.repository.key_file.iter().map(|file| &file.path).chain(spec.runtime.cri_dockerd_file());
     let files: BTreeSet<&PathBuf> = keys.chain(others).chain(images).chain(cas).chain(downloads).collect();
     let missing = files.into_iter().filter(|path| !path.exists());
     let missing = missing.map(|path| format!("{} not found on this machine", path.display()));
+    let charts = spec.manifests.iter().filter(|set| needs_download(&set.source));
+    let missing = missing.chain(charts.map(|set| format!("the chart of {} isn't checked until `plan` has downloaded it", set.name)));
     spec.release.notice().into_iter().chain(missing).chain(wrong_key(spec)).chain(wrong_cri_dockerd(spec)).collect()
 }
 

@@ -7,12 +7,11 @@ use std::{
     sync::Arc,
 };
 
-use super::{Machines, confirm, download, reach};
+use super::{Machines, confirm, reach};
 use crate::{
     diag::suggestion,
     engine::{Desired, Failure, Means, Reach, Real},
     error::{Error, ExitStatus},
-    inventory::manifests,
     model::{
         access::SudoMode,
         ca::CaFile,
@@ -20,6 +19,7 @@ use crate::{
         secret::Secret,
         ssh::SshTarget,
     },
+    platform::{download, manifests, programs::Installed},
     playbook::{self, LoadError, Playbook},
     transport::Connector,
     ui::print,
@@ -57,7 +57,7 @@ pub fn desired(machines: &Machines) -> Result<Desired, Failure> {
 pub fn desired_with_manifests(machines: &Machines) -> Result<Desired, Failure> {
     let mut spec = machines.inventory.spec()?;
     download::complete(&mut spec.components)?;
-    let sets = manifests::read(&spec.components, &spec.manifests, spec.release.kubernetes, &super::kustomize::render);
+    let sets = manifests::read(&spec.components, &spec.manifests, spec.release.kubernetes, &Installed);
     spec.sets = Some(sets.map_err(Failure::Problems)?);
     Ok(means(&spec, machines)?.desired(spec))
 }

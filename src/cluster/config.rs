@@ -25,6 +25,10 @@ pub fn judge(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
     if let Some(found) = &live.kubeadm_config {
         let mut wanted = render::kubeadm::cluster(spec);
         keep_names(&mut wanted, found, spec);
+        // An init without kube-proxy has stored this. If it's wanted now, upgrades must not skip it.
+        if spec.network.kube_proxy && found["proxy"]["disabled"] == true && wanted["proxy"].is_null() {
+            wanted["proxy"] = json!({"disabled": false});
+        }
         // If the version differs, an upgrade is due or in progress. It changes the version, the images and the apiVersion of this
         // document, and everything else can wait until it's done.
         if ["apiVersion", "kubernetesVersion"].iter().all(|key| found[*key] == wanted[*key]) {

@@ -8,7 +8,7 @@ use crate::{
     model::{
         cluster::ClusterSpec,
         live::Live,
-        manifest::{LiveSets, Manifest, SetChange, State},
+        manifest::{LiveSets, Manifest, Phase, SetChange, State},
         op::{ClusterOp, Finding},
         plan::{Change, Notice, Verdict},
         subset::Difference,
@@ -23,14 +23,23 @@ const LIMIT_S: u32 = 600;
 /// Fields that may contain passwords under any name. The last one is an annotation with a copy of the whole object.
 const PRIVATE: [&str; 5] = ["binaryData", "data", "env", "stringData", "io/last-applied-configuration"];
 
-pub fn judge(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
+/// Judges the sets of one phase. Those that have left the inventory are deleted in the last one.
+pub fn judge(spec: &ClusterSpec, live: Option<&Live>, phase: Phase) -> Verdict {
     let Some(sets) = &spec.sets else { return Verdict::Satisfied };
     let nothing = LiveSets::default();
     let there = live.map_or(&nothing, |live| &live.sets);
     let none: &[Manifest] = &[];
     let is_wanted = |name: &str| sets.iter().any(|set| set.name.as_str() == name);
-    let ended = there.left.keys().filter(|name| !is_wanted(name)).map(|name| (name.as_str(), none));
-    let all = sets.iter().map(|set| (set.name.as_str(), set.objects.as_slice())).chain(ended);
+    let ended = there
+        .left
+        .keys()
+        .filter(|name| phase == Phase::Workloads && !is_wanted(name))
+        .map(|name| (name.as_str(), none));
+    let all = sets
+        .iter()
+        .filter(|set| set.phase == phase)
+        .map(|set| (set.name.as_str(), set.objects.as_slice()))
+        .chain(ended);
     let (mut diff, mut disrupts, mut ops) = (Vec::new(), Vec::new(), Vec::new());
     for (set, manifests) in all {
         let (mut lines, applied) = compare(manifests, there, &mut disrupts);
@@ -148,7 +157,7 @@ mod tests {
             Manifest::new(&name, ObjectRef::of(object).unwrap(), object.clone(), place)
         };
         let objects = (1..).zip(objects).map(manifest).collect();
-        UserSet { name, objects }
+        UserSet { name, phase: Phase::Workloads, objects }
     }
 
     /// A cluster with this set, as after a successful run.
@@ -162,7 +171,7 @@ mod tests {
     fn judged(sets: Vec<UserSet>, live: Option<&Live>, prune: bool) -> Verdict {
         let mut spec = testing::spec();
         (spec.sets, spec.prune) = (Some(sets), prune);
-        judge(&spec, live)
+        judge(&spec, live, Phase::Workloads)
     }
 
     /// The change, and its only op.
@@ -180,7 +189,10 @@ mod tests {
         assert_eq!(change.diff, ["shop:", "+ ConfigMap/shop/a", "+ Deployment/shop/web"]);
         assert!(matches!(judged(vec![shop.clone()], Some(&applied(&shop)), false), Verdict::Satisfied));
         assert!(matches!(judged(vec![], Some(&Live::default()), true), Verdict::Satisfied));
-        assert!(matches!(judge(&testing::spec(), Some(&applied(&shop))), Verdict::Satisfied), "another command");
+        assert!(
+            matches!(judge(&testing::spec(), Some(&applied(&shop)), Phase::Workloads), Verdict::Satisfied),
+            "another command"
+        );
     }
 
     #[test]
@@ -266,6 +278,18 @@ mod tests {
         live.sets.states.insert(shop.objects[0].name.clone(), State::Owned("Helm"));
         assert!(matches!(judged(vec![shop], Some(&live), false), Verdict::Satisfied));
         assert!(notices(&testing::spec(), &live)[0].text.ends_with(": ConfigMap/shop/a (Helm)"));
+    }
+
+    #[test]
+    fn each_set_is_judged_in_its_phase_and_deleted_in_the_last() {
+        let mut live = Live::default();
+        live.sets.left.insert("old".into(), vec![ObjectRef::of(&object("ConfigMap", "b")).unwrap()]);
+        let mut spec = testing::spec();
+        (spec.sets, spec.prune) =
+            (Some(vec![UserSet { phase: Phase::PodNetwork, ..set(&[object("ConfigMap", "a")]) }]), true);
+        let diff = |phase| testing::change(judge(&spec, Some(&live), phase)).diff;
+        assert_eq!(diff(Phase::PodNetwork), ["shop:", "+ ConfigMap/shop/a"]);
+        assert_eq!(diff(Phase::Workloads), ["old:", "- ConfigMap/shop/b"]);
     }
 
     /// Repairs of the cluster must not wait until somebody has corrected a manifest.

@@ -124,7 +124,7 @@ mod tests {
             The following packages have been kept back:\n  containerd\nThe following packages will be upgraded:\n  vim";
         let path = programs(folder.path(), &[("apt-get", &format!("echo '{lists}'")), ("dpkg-query", ":")]);
         let Read::Command { script, .. } = read(&[], false) else { panic!("a command") };
-        let kept = parse(&sh_with(&script, &[("PATH", &path)]).unwrap()).unwrap().kept;
+        let kept = parse(&sh_with(&format!("set +e\n{script}"), &[("PATH", &path)]).unwrap()).unwrap().kept;
         assert_eq!(Vec::from_iter(kept), ["containerd", "netplan.io", "python3-netplan"]);
     }
 

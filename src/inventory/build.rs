@@ -15,7 +15,7 @@ use crate::model::cluster::{
     RepositorySpec, RuntimeSpec, TimeSpec,
 };
 use crate::model::etcd::EtcdLayout;
-use crate::model::manifest::ManifestFolder;
+use crate::model::manifest::Entry;
 use crate::model::mirror::ImagesSpec;
 use crate::model::net::Families;
 use crate::model::oidc::{ClaimMapping, NamePrefix, OidcSpec, TokenText};
@@ -57,6 +57,8 @@ pub fn cluster(document: &Document<'_>, raw: raw::Inventory) -> Option<ClusterSp
         mtu: raw.network.mtu.map(|mtu| mtu.value),
         flannel: raw.network.flannel.map(|tag| tag.value),
         kube_router: raw.network.kube_router.map(|tag| tag.value),
+        kube_proxy: raw.network.kube_proxy.is_none_or(|it| it.value),
+        ports: raw.network.ports.map(|it| it.value).unwrap_or_default(),
     };
     spec.firewall = FirewallSpec { manage: raw.firewall.manage.is_some_and(|manage| manage.value) };
     spec.time = TimeSpec {
@@ -95,14 +97,15 @@ pub fn cluster(document: &Document<'_>, raw: raw::Inventory) -> Option<ClusterSp
         });
     }
     spec.components = raw.components.into_iter().map(|component| component.value).collect();
-    let folder = |given: raw::Manifests| {
-        Some(ManifestFolder {
+    let entry = |given: raw::Manifests| {
+        Some(Entry {
             name: given.name?.value,
-            path: given.path?,
+            source: given.source?,
+            phase: given.phase.map(|it| it.value).unwrap_or_default(),
             namespace: given.namespace.map(|it| it.value),
         })
     };
-    spec.manifests = raw.manifests.into_iter().map(folder).collect::<Option<_>>()?;
+    spec.manifests = raw.manifests.into_iter().map(entry).collect::<Option<_>>()?;
     let raw::Overrides { cluster, kubelet, kube_proxy, containerd, audit_policy, admission } = raw.overrides;
     spec.overrides = Overrides { cluster, kubelet, kube_proxy, containerd, audit_policy, admission };
     Some(spec)

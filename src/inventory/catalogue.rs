@@ -226,11 +226,12 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::inventory::{Places, manifests, parse};
+    use crate::inventory::{Places, parse};
     use crate::model::{manifest::UserSet, release::Release};
+    use crate::platform::{manifests, programs::Installed};
 
     fn read(component: Component) -> Result<Vec<UserSet>, Vec<crate::diag::Problems>> {
-        manifests::read(&[component], &[], Release::latest().kubernetes, &|_| panic!("components have no folders"))
+        manifests::read(&[component], &[], Release::latest().kubernetes, &Installed)
     }
 
     #[test]

@@ -12,7 +12,6 @@ mod edit;
 mod file;
 mod import;
 pub mod keys;
-pub mod manifests;
 mod new;
 mod owned;
 mod raw;

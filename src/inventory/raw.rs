@@ -25,6 +25,7 @@ use crate::model::host_key::HostKey;
 use crate::model::image::{ImageRepository, ImageTag};
 use crate::model::jump::JumpHost;
 use crate::model::label::{LabelKey, LabelValue, Taint};
+use crate::model::manifest::{Phase, Source};
 use crate::model::mirror::{Mirror, RegistryName};
 use crate::model::name::{ClusterName, DnsName, Host, Namespace, NodeName, SetName};
 use crate::model::net::Cidr;
@@ -165,6 +166,8 @@ pub struct Network {
     pub mtu: Option<At<Mtu>>,
     pub flannel: Option<At<ImageTag>>,
     pub kube_router: Option<At<ImageTag>>,
+    pub kube_proxy: Option<At<bool>>,
+    pub ports: Option<At<Vec<u16>>>,
 }
 
 /// `[firewall]`
@@ -253,7 +256,8 @@ pub struct Overrides {
 pub struct Manifests {
     pub name: Option<At<SetName>>,
     pub namespace: Option<At<Namespace>>,
-    pub path: Option<PathBuf>,
+    pub source: Option<Source>,
+    pub phase: Option<At<Phase>>,
 }
 
 /// `[[node]]`

@@ -2,6 +2,7 @@
 
 mod coredns;
 mod node;
+mod platform;
 mod runtime;
 mod ssh;
 mod tables;
@@ -48,7 +49,7 @@ pub fn inventory(document: &Document<'_>, places: &Places) -> Inventory {
         raw.coredns = coredns::coredns(table, domain);
     }
     if let Some(table) = root.table("platform") {
-        (raw.components, raw.manifests) = tables::platform(table, places);
+        (raw.components, raw.manifests) = platform::platform(table, places);
     }
     if let Some(value) = root.value("node") {
         // A single pair of brackets is a common mistake: say so instead of "a list is needed".

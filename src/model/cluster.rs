@@ -17,7 +17,7 @@ use super::encryption::EncryptionProvider;
 use super::etcd::EtcdLayout;
 use super::image::{ImageRepository, ImageTag};
 use super::invalid::Invalid;
-use super::manifest::{ManifestFolder, UserSet};
+use super::manifest::{Entry, UserSet};
 use super::mirror::ImagesSpec;
 use super::name::{ClusterName, DnsName, Host, NodeName};
 use super::net::{Cidr, Families, Family, HasFamily};
@@ -95,7 +95,7 @@ pub struct ClusterSpec {
     /// The folder with the user's own playbooks.
     pub playbook: Option<PathBuf>,
     /// Where the user's own manifests are.
-    pub manifests: Vec<ManifestFolder>,
+    pub manifests: Vec<Entry>,
     /// The manifests of the components, and the user's own. `None` if the running command leaves them alone.
     #[serde(skip)]
     pub sets: Option<Vec<UserSet>>,
@@ -327,7 +327,7 @@ impl std::fmt::Display for EndpointKind {
 }
 
 /// The pod network.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct NetworkSpec {
     /// The kind of network.
     pub kind: NetworkKind,
@@ -337,6 +337,23 @@ pub struct NetworkSpec {
     pub flannel: Option<ImageTag>,
     /// Version of kube-router, likewise.
     pub kube_router: Option<ImageTag>,
+    /// Whether kubeadm installs kube-proxy. Otherwise, the user's network implements Services.
+    pub kube_proxy: bool,
+    /// TCP and UDP ports that the user's network needs between nodes.
+    pub ports: Vec<u16>,
+}
+
+impl Default for NetworkSpec {
+    fn default() -> Self {
+        Self {
+            kind: NetworkKind::default(),
+            mtu: None,
+            flannel: None,
+            kube_router: None,
+            kube_proxy: true,
+            ports: Vec::new(),
+        }
+    }
 }
 
 /// Pod networks.

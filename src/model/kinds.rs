@@ -72,6 +72,19 @@ pub fn is_namespaced(group: &str, kind: &str) -> Option<bool> {
     (is_inside || outside.contains(&kind)).then_some(is_inside)
 }
 
+/// `VERSION/KIND` of the kinds that every supported Kubernetes has in a stable version.
+pub fn stable() -> impl Iterator<Item = String> {
+    const NEWER: [&str; 4] = ["ClusterTrustBundle", "IPAddress", "ServiceCIDR", "VolumeAttributesClass"];
+    KINDS.iter().filter(|(group, ..)| *group != "resource.k8s.io").flat_map(|(group, inside, outside)| {
+        let versions: &[&str] = if *group == "autoscaling" { &["v1", "v2"] } else { &["v1"] };
+        let kinds = inside.iter().chain(*outside);
+        let kinds = kinds.filter(|kind| !NEWER.contains(kind) && !kind.starts_with("MutatingAdmissionPolicy"));
+        kinds.flat_map(move |kind| {
+            versions.iter().map(move |version| format!("{group}/{version}/{kind}").trim_start_matches('/').to_owned())
+        })
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use super::chart::{Chart, Origin, Values};
 use super::hex::sha256;
 use super::invalid::Invalid;
 use super::live::ObjectRef;
@@ -21,21 +22,56 @@ pub const DIGEST: &str = "kbootstrap/digest";
 /// Label of the ConfigMap that records a set: the set's name.
 pub const RECORD: &str = "kbootstrap/record";
 
-/// Where a set's files are, as in the inventory.
+/// An entry of `[[platform.manifests]]`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct ManifestFolder {
+pub struct Entry {
     pub name: SetName,
-    /// A folder or a file.
-    pub path: PathBuf,
-    /// For its objects that name none.
+    #[serde(flatten)]
+    pub source: Source,
+    /// For its objects that name none. A chart always has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace: Option<Namespace>,
+    pub phase: Phase,
 }
 
-/// The objects in a set's files. Users want it, the cluster itself doesn't need it.
+/// Where the objects of a set come from.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Source {
+    /// A folder or a file.
+    Path(PathBuf),
+    Chart(Chart),
+}
+
+impl Source {
+    /// The files and folders that it needs on this machine.
+    pub fn paths(&self) -> Vec<&PathBuf> {
+        let chart = match self {
+            Self::Path(path) => return vec![path],
+            Self::Chart(chart) => chart,
+        };
+        let files =
+            chart.values.iter().filter_map(|values| if let Values::File(path) = values { Some(path) } else { None });
+        files.chain(if let Origin::Local(path) = &chart.origin { Some(path) } else { None }).collect()
+    }
+}
+
+/// When `up` applies a set.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Phase {
+    /// As soon as the API answers: nodes aren't ready without it.
+    PodNetwork,
+    /// After the health check.
+    #[default]
+    Workloads,
+}
+
+/// The objects in a set's files.
 #[derive(Debug, Clone, PartialEq)]
 pub struct UserSet {
     pub name: SetName,
+    pub phase: Phase,
     pub objects: Vec<Manifest>,
 }
 

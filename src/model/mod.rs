@@ -5,6 +5,7 @@ pub mod authorization;
 pub mod backup;
 pub mod believed;
 pub mod ca;
+pub mod chart;
 pub mod cluster;
 pub mod component;
 pub mod coredns;

@@ -74,7 +74,9 @@ fn init_op(context: &Context<'_>) -> Op {
         }
     };
     let after = if restoring { restore::after_init(context) } else { String::new() };
-    let options = format!("--skip-phases=show-join-command --ignore-preflight-errors={}", kubeadm::ETCD_FOLDER_CHECK);
+    let proxy = if context.spec.network.kube_proxy { "" } else { ",addon/kube-proxy" };
+    let options =
+        format!("--skip-phases=show-join-command{proxy} --ignore-preflight-errors={}", kubeadm::ETCD_FOLDER_CHECK);
     let use_endpoint = match context.spec.kubernetes().has_kubelet_local_mode() {
         true => shell::file(include_str!("init/use_endpoint.sh"), &[("kb_endpoint", &context.spec.endpoint)]),
         false => String::new(),
@@ -137,7 +139,7 @@ fn finish(live: &Live, context: &Context<'_>) -> Verdict {
     if live.coredns.is_none() {
         addons.push("coredns");
     }
-    if !live.daemon_sets.contains_key("kube-system/kube-proxy") {
+    if context.spec.network.kube_proxy && !live.daemon_sets.contains_key("kube-system/kube-proxy") {
         addons.push("kube-proxy");
     }
     diff.extend(addons.iter().map(|addon| format!("+ {addon}")));

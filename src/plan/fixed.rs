@@ -99,6 +99,7 @@ fn of_cluster(input: &Input<'_>, live: &Live, terms: &Terms<'_>) -> Vec<Conflict
     let endpoint = text("/controlPlaneEndpoint");
     let (name, port) = endpoint.as_deref().and_then(|endpoint| endpoint.rsplit_once(':')).unzip();
     let mask = |family| spec.pod_cidrs.of(family).and_then(|_| node_mask(spec, config, family));
+    let has_proxy = live.kube_proxy_config.is_some() || live.daemon_sets.contains_key("kube-system/kube-proxy");
     let compared = [
         ("cluster.name", text("/clusterName"), Some(spec.name.to_string())),
         ("cluster.pod-cidr", text("/networking/podSubnet"), Some(spec.pod_cidrs.to_string())),
@@ -114,6 +115,8 @@ fn of_cluster(input: &Input<'_>, live: &Live, terms: &Terms<'_>) -> Vec<Conflict
         ("cluster.endpoint.name", name.map(str::to_owned), Some(spec.endpoint.name.to_string())),
         ("cluster.endpoint.port", port.map(str::to_owned), Some(spec.endpoint.port.to_string())),
         ("network.kind", network_kind(live).as_ref().map(ToString::to_string), Some(spec.network.kind.to_string())),
+        // A missing kube-proxy may have been deleted by mistake, so `up` can add it.
+        ("network.kube-proxy", has_proxy.then(|| true.to_string()), Some(spec.network.kube_proxy.to_string())),
         (
             "etcd.layout",
             Some(EtcdLayout::configured(config).to_string()),
@@ -148,6 +151,11 @@ fn way_out(key: &str, running: &str, inventory: &str) -> String {
         ("cluster.name", _) => format!("check whether {inventory} belongs to another cluster. If not, {keep}"),
         ("etcd.layout", "stacked") => format!("{keep}, or convert it: kbootstrap etcd convert {inventory}"),
         ("etcd.layout", _) => format!("{keep}: a service can't become a static pod again"),
+        ("network.kube-proxy", _) => {
+            "set `kube-proxy = true` in [network]. Once your network implements Services, first delete it: \
+            kubectl -n kube-system delete daemonset,configmap kube-proxy"
+                .to_owned()
+        }
         _ => format!("{keep}; another value needs a new cluster"),
     }
 }

@@ -79,7 +79,10 @@ pub fn repository(name: Name, spec: &ClusterSpec) -> Repository {
 
 pub fn images(name: Name, spec: &ClusterSpec, node: &NodeSpec) -> Vec<String> {
     let images = match name {
-        Name::AddonImages => spec.release.addon_images(&spec.image_repository),
+        Name::AddonImages => match spec.network.kube_proxy {
+            true => spec.release.addon_images(&spec.image_repository),
+            false => vec![spec.release.coredns_image(&spec.image_repository)],
+        },
         Name::Images => render::images::of(spec, node),
         Name::NetworkImages => render::network::images(spec),
         other => unreachable!("`{}` is not of shape {}", other.as_str(), "images"),

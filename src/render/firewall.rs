@@ -54,10 +54,10 @@ pub fn tcp_ports(spec: &ClusterSpec, from: &NodeSpec, to: &NodeSpec, for_metrics
     listed(spec, &ports)
 }
 
-/// The ports that are needed, and those of the platform's components.
+/// The ports that are needed, and those of the platform's components and the user's pod network.
 fn listed(spec: &ClusterSpec, ports: &[(u16, bool)]) -> String {
     let needed = ports.iter().filter(|(_, needed)| *needed).map(|(port, _)| port);
-    let needed = needed.chain(spec.components.iter().flat_map(|component| &component.ports));
+    let needed = needed.chain(spec.components.iter().flat_map(|component| &component.ports)).chain(&spec.network.ports);
     needed.map(u16::to_string).collect::<Vec<_>>().join(",")
 }
 

@@ -9,11 +9,12 @@ use crate::{
 };
 
 const LIST: &str = ":images";
-/// Asks the runtime directly, because crictl may not be configured yet. Doesn't wait for a socket without a listener.
+/// Asks the runtime directly, because crictl may not be configured yet. Doesn't wait for a socket without a listener, but for
+/// a busy runtime: otherwise its images would seem to be missing.
 const fn list(runtime: RuntimeKind) -> &'static str {
     match runtime {
         RuntimeKind::Containerd => {
-            "[ -S /run/containerd/containerd.sock ] && ctr --connect-timeout 2s -n k8s.io images ls -q"
+            "grep -q ' /run/containerd/containerd.sock$' /proc/net/unix && ctr --connect-timeout 20s -n k8s.io images ls -q"
         }
         RuntimeKind::Docker => include_str!("images/docker.sh"),
     }

@@ -26,7 +26,7 @@ const NAMESPACE: &str = "apiVersion: v1\nkind: Namespace\nmetadata: {name: shop}
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn sample_application_has_a_certificate_and_scales() {
-    build_assets(&["image-metrics", "image-storage", "metallb", "traefik", "cert-manager", "helm"]);
+    build_assets(&["image-metrics", "image-storage", "metallb", "traefik", "cert-manager"]);
     save(&asset("metallb", "metallb-native.yaml"));
     for name in ["traefik", "cert-manager"] {
         let definitions = fs::read_dir(asset(name, "crds")).expect("a folder");
@@ -80,7 +80,7 @@ fn sample_application_has_a_certificate_and_scales() {
 /// The chart as `helm template` renders it, with one to three pods.
 fn rendered() -> String {
     let mut helm = Command::new(asset("helm", "helm"));
-    helm.args(["template", "shop", concat!(env!("CARGO_MANIFEST_DIR"), "/docs/shop"), "--namespace", "shop"]);
+    helm.args(["template", "shop", crate::charts::SHOP, "--namespace", "shop"]);
     helm.args(["--set", "replicas.min=1,replicas.max=3"]);
     Outcome::of(helm).success()
 }

@@ -13,7 +13,7 @@ const ROWS: [&[&str]; 13] = [
     &["node"],
     &["plan"],
     &["transport"],
-    &["backup", "exec", "gather"],
+    &["backup", "exec", "gather", "platform"],
     &["api"],
     &["engine"],
     &["ui"],

@@ -5,9 +5,10 @@ use std::{fs, path::PathBuf};
 use clap::Args;
 
 use crate::{
-    cli::{Inventory, Output, download, inventory::InventoryOption},
+    cli::{Inventory, Output, inventory::InventoryOption},
     engine::Failure,
     error::{Error, ExitStatus},
+    platform::download,
 };
 
 /// Write the YAML of the inventory's components to a folder, for Argo CD or Flux

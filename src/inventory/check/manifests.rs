@@ -1,11 +1,13 @@
-//! Sets of manifests need different names, and components a version of Kubernetes that they work with.
+//! Sets of manifests need different names, and components a version of Kubernetes that they work with. A pod network of the user
+//! rules out that of kbootstrap.
 
 use crate::diag::Problem;
 use crate::diag::toml::{At, Document};
 use crate::inventory::raw::Inventory;
-use crate::model::name::SetName;
+use crate::model::{cluster::NetworkKind, manifest::Phase, name::SetName};
 
 pub fn check(document: &Document<'_>, raw: &Inventory) {
+    own_network(document, raw);
     let components = raw.components.iter().map(|At { value, span }| (&value.name, span));
     let sets = raw.manifests.iter().filter_map(|set| set.name.as_ref()).map(|At { value, span }| (value, span));
     let names: Vec<(&SetName, _)> = components.chain(sets).collect();
@@ -21,5 +23,21 @@ pub fn check(document: &Document<'_>, raw: &Inventory) {
             let problem = Problem::at(span.clone(), why.message()).other(kubernetes.span.clone(), "set here");
             document.push(problem.maybe_hint(why.way_out()));
         }
+    }
+}
+
+fn own_network(document: &Document<'_>, raw: &Inventory) {
+    let no_proxy = raw.network.kube_proxy.as_ref().filter(|it| !it.value).map(|it| &it.span);
+    if let Some(span) = no_proxy.filter(|_| !raw.overrides.kube_proxy.is_empty()) {
+        let problem = Problem::at(span.clone(), "without kube-proxy, [override.kube-proxy] has no effect");
+        document.push(problem.hint("remove that table"));
+    }
+    if !document.is_whole() || raw.network.kind.as_ref().is_some_and(|kind| kind.value == NetworkKind::None) {
+        return;
+    }
+    let phases = raw.manifests.iter().filter_map(|set| set.phase.as_ref()).filter(|it| it.value == Phase::PodNetwork);
+    for span in phases.map(|it| &it.span).chain(no_proxy).chain(raw.network.ports.iter().map(|it| &it.span)) {
+        let problem = Problem::at(span.clone(), "this is for a pod network of your own, but kbootstrap installs one");
+        document.push(problem.hint("for a new cluster, set `kind = \"none\"` under [network]; otherwise remove it"));
     }
 }

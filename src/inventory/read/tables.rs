@@ -7,13 +7,12 @@ use crate::diag::Problem;
 use crate::diag::toml::{At, Table, Value};
 use crate::inventory::keys::elsewhere;
 use crate::inventory::raw::{
-    Authorization, Backup, Cluster, Encryption, Endpoint, Etcd, Firewall, Images, Manifests, Network, Oidc, Overrides,
-    Proxy, Repository, S3, Security, Time,
+    Authorization, Backup, Cluster, Encryption, Endpoint, Etcd, Firewall, Images, Network, Oidc, Overrides, Proxy,
+    Repository, S3, Security, Time,
 };
-use crate::inventory::{Places, catalogue, owned};
+use crate::inventory::{Places, owned};
 use crate::model::authorization::OnFailure;
 use crate::model::cluster::{EndpointKind, Mtu, NetworkKind, SecurityProfile};
-use crate::model::component::Component;
 use crate::model::drain::{DrainPolicy, OnBlocked};
 use crate::model::encryption::EncryptionProvider;
 use crate::model::etcd::EtcdLayout;
@@ -152,6 +151,8 @@ pub fn network(mut table: Table<'_>) -> Network {
         mtu,
         flannel: table.parsed("flannel"),
         kube_router: table.parsed("kube-router"),
+        kube_proxy: table.boolean("kube-proxy"),
+        ports: table.value("ports").map(|value| ports(&value)),
     };
     let kind = network.kind.as_ref().map(|kind| kind.value).unwrap_or_default();
     let idle = [
@@ -164,6 +165,16 @@ pub fn network(mut table: Table<'_>) -> Network {
     }
     table.finish(elsewhere);
     network
+}
+
+fn ports(value: &Value<'_>) -> At<Vec<u16>> {
+    let port = |port: &Value<'_>| u16::try_from(port.number(1, u16::MAX.into())?.value).ok();
+    let ports: Vec<u16> = value.one_or_more().iter().filter_map(port).collect();
+    // A rule of iptables takes 15, and kbootstrap has its own.
+    if ports.len() > 8 {
+        value.refuse(&Invalid::new("these are more than 8 ports").hint("open the others with rules of your own"));
+    }
+    At { value: ports, span: value.span() }
 }
 
 /// `[firewall]`
@@ -300,27 +311,6 @@ pub fn authorization(mut table: Table<'_>, places: &Places) -> Authorization {
     };
     table.finish(elsewhere);
     authorization
-}
-
-/// `[platform]`: components of the catalogue, and `[[platform.manifests]]`.
-pub fn platform(mut table: Table<'_>, places: &Places) -> (Vec<At<Component>>, Vec<Manifests>) {
-    let components = catalogue::chosen(&mut table);
-    let given = table.tables("manifests").into_iter().filter(|table| !table.entries().is_empty());
-    let manifests = given.map(|table| manifests(table, places)).collect();
-    table.finish(elsewhere);
-    (components, manifests)
-}
-
-fn manifests(mut table: Table<'_>, places: &Places) -> Manifests {
-    table.need("name", "`name = \"shop\"`");
-    table.need("path", "`path = \"manifests/shop\"`, a folder or a file");
-    let manifests = Manifests {
-        name: table.parsed("name"),
-        path: path(&mut table, "path", places),
-        namespace: table.parsed("namespace"),
-    };
-    table.finish(elsewhere);
-    manifests
 }
 
 /// `[override.*]`

@@ -69,6 +69,7 @@ pub fn upgrade(verb: Verb, etcd: Etcd, context: &Context<'_>) -> Op {
             ("kb_tag", &tag),
             ("kb_same_etcd", &same_etcd),
             ("kb_local_mode", &target(context).has_kubelet_local_mode()),
+            ("kb_kube_proxy", &context.spec.network.kube_proxy),
             ("kb_ignored", &ignored.join(",")),
             ("kb_stamp", &stamp_path()),
             ("kb_begun", &BEGUN),

@@ -28,6 +28,8 @@ if [ -n "$kb_coredns_patch" ]; then
 fi
 # This phase would point kubelet at the local API server.
 if [ "$kb_local_mode" = true ]; then set -- "$@" --skip-phases=kubeconfig; fi
+# Before 1.32, kubeadm leaves out kube-proxy if its ConfigMap is missing (kubernetes/kubeadm#3137).
+if [ "$kb_kube_proxy" = false ] && [ "$kb_minor" -ge 32 ]; then set -- "$@" --skip-phases=addon/kube-proxy; fi
 kb_flushing kubeadm upgrade "$kb_verb" "$@"
 if [ -n "$kb_same_etcd" ]; then
   for kb_name in etcd-server etcd-peer etcd-healthcheck-client; do kubeadm certs renew "$kb_name" > /dev/null; done

@@ -152,6 +152,11 @@ fn change(key: &str, running: &mut Running) -> &'static str {
         }
         // It's compared for each node, as `node.runtime`.
         "runtime.kind" => "",
+        "network.kube-proxy" => {
+            spec.network.kube_proxy = false;
+            running.live.kube_proxy_config = Some(Value::Null);
+            "true"
+        }
         "network.kind" => {
             spec.network.kind = NetworkKind::Routed;
             "flannel"

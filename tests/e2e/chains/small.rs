@@ -3,8 +3,8 @@
 use crate::lab::{Lab, Shape, Stages, members::Members};
 use crate::restore::Backup;
 use crate::{
-    catalogue, certs, convert, etcd_faults, half_done, maintenance, old_etcd, platform, refusals, rotate_ca, secrets,
-    secrets_at_rest, witness,
+    catalogue, certs, charts, convert, etcd_faults, half_done, maintenance, old_etcd, own_network, platform, refusals,
+    rotate_ca, secrets, secrets_at_rest, witness,
 };
 
 /// It begins with the oldest containerd, and with an image of etcd that has no etcdutl.
@@ -55,6 +55,16 @@ fn two_control_planes_and_a_witness() {
         .stage("certs renew", || certs::all_certificates_are_renewed(&etcd.lab))
         .stage("etcd defrag", || etcd_faults::defrag_returns_space(etcd))
         .stage("etcd recover", || etcd_faults::witness_recovers_the_cluster(etcd))
+        .end();
+}
+
+#[test]
+fn own_network_and_charts() {
+    let lab = &Lab::beside_another("charts", Shape::of(1, 1));
+    Stages::on("charts")
+        .stage("up with a pod network of the user", || own_network::first_up_succeeds(lab))
+        .stage("a chart from a folder", || charts::sample_application_is_installed_changed_and_pruned(lab))
+        .stage("published charts", || charts::published_charts_work_at_the_first_try(lab))
         .end();
 }
 

@@ -99,14 +99,15 @@ fn check_texts(name: &ObjectRef, object: &Value) -> Result<(), Invalid> {
     Ok(())
 }
 
+/// The events of a hook of Helm, and whether one of them is to install or to upgrade.
+pub fn hook(object: &Value) -> Option<(&str, bool)> {
+    let events = object.pointer("/metadata/annotations/helm.sh~1hook")?.as_str()?;
+    Some((events, events.split(',').any(|event| ["install", "upgrade"].iter().any(|end| event.trim().ends_with(end)))))
+}
+
 /// Refuses hooks that Helm runs only to uninstall, to roll back or to test. Among other manifests they would run at once.
 fn check_hook(object: &Value) -> Result<(), Invalid> {
-    let Some(events) = object.pointer("/metadata/annotations/helm.sh~1hook").and_then(Value::as_str) else {
-        return Ok(());
-    };
-    if events.split(',').any(|event| ["install", "upgrade"].iter().any(|end| event.trim().ends_with(end))) {
-        return Ok(());
-    }
+    let Some((events, false)) = hook(object) else { return Ok(()) };
     Err(Invalid::new(format!("Helm runs this hook only for {events}, not to install the chart"))
         .hint("remove it, or render the chart with `helm template --no-hooks`"))
 }

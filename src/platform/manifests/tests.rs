@@ -1,15 +1,33 @@
-use std::fs;
+use std::{fs, path::Path};
 
 use serde_json::json;
 
 use super::*;
+use crate::model::chart::Rendering;
 
-/// Reads one set. Kustomize "renders" the file `rendered`.
+/// Kustomize "renders" the file `rendered`.
+struct Fake;
+
+impl Programs for Fake {
+    fn kustomize(&self, folder: &Path) -> Result<String, Invalid> {
+        Ok(fs::read_to_string(folder.join("rendered")).unwrap())
+    }
+
+    fn helm(&self, _: &Rendering<'_>) -> Result<String, Invalid> {
+        unreachable!("tests/it/charts.rs runs the real Helm")
+    }
+}
+
+/// Reads one set.
 fn read_path(path: &Path, namespace: Option<&str>, minor: u16) -> Result<Vec<UserSet>, Vec<Problems>> {
     let namespace = namespace.map(|namespace| namespace.parse().unwrap());
-    let set = ManifestFolder { name: "shop".parse().unwrap(), path: path.to_owned(), namespace };
-    let kustomize = |folder: &Path| Ok(fs::read_to_string(folder.join("rendered")).unwrap());
-    read(&[], &[set], KubeVersion::new(minor, 0), &kustomize)
+    let set = Entry {
+        name: "shop".parse().unwrap(),
+        source: Source::Path(path.to_owned()),
+        namespace,
+        phase: Phase::Workloads,
+    };
+    read(&[], &[set], KubeVersion::new(minor, 0), &Fake)
 }
 
 /// Reads one set from a folder with these files.
@@ -258,7 +276,7 @@ fn what_is_not_ready_to_apply_is_named() {
     assert_eq!(names(read_text(&for_operator)), ["SopsSecret/a"]);
     let chart = [("Chart.yaml", "apiVersion: v2\nname: web\n"), ("templates/a.yaml", "{{ x }}")];
     for path in ["", "Chart.yaml"] {
-        assert_refused(read_entry(&chart, path, None, 37), &["Helm chart", "helm template NAME shop"]);
+        assert_refused(read_entry(&chart, path, None, 37), &["Helm chart", "`chart` instead of `path`"]);
     }
 }
 
@@ -279,7 +297,7 @@ fn removed_versions_of_the_api_are_refused_from_their_release_on() {
 fn placeholders_in_values_are_warnings_except_in_scripts() {
     let warned = |kind: &str, rest: &str| {
         let objects = read_text(&(head("v1", kind, "name: a, namespace: b") + rest)).unwrap();
-        warnings(&[UserSet { name: "shop".parse().unwrap(), objects }]).concat()
+        warnings(&[UserSet { name: "shop".parse().unwrap(), phase: Phase::Workloads, objects }]).concat()
     };
     assert!(
         warned("Pod", "spec: {containers: [{image: 'web:${TAG}'}]}")

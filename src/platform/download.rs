@@ -1,9 +1,10 @@
 //! Manifests that projects publish for their components. Each file is downloaded once, and verified whenever it's read.
 
-use std::{env, fs, io, path::PathBuf, process::Command};
+use std::{fs, io, process::Command};
 
 use sha2::{Digest, Sha256};
 
+use super::cache;
 use crate::{
     error::Error,
     model::{
@@ -34,7 +35,7 @@ fn without_cas(yaml: &str) -> String {
 
 fn read_or_download(download: &Download) -> Result<String, Error> {
     let failed = || Error::new(format!("download {}", download.url));
-    let folder = folder().ok_or_else(|| failed().cause("neither XDG_CACHE_HOME nor a home folder is set"))?;
+    let folder = cache::folder().map_err(|why| failed().cause(why))?;
     let path = folder.join(format!("{}.yaml", download.sha256));
     if let Some(yaml) = fs::read(&path).ok().and_then(|bytes| verified(bytes, download)) {
         return Ok(yaml);
@@ -49,12 +50,6 @@ fn read_or_download(download: &Download) -> Result<String, Error> {
     // If the file can't be saved, or only a part of it, the next run downloads it again.
     let _ = fs::create_dir_all(&folder).and_then(|()| fs::write(&path, &yaml));
     Ok(yaml)
-}
-
-/// The folder for downloads: `$XDG_CACHE_HOME/kbootstrap`, by default in `~/.cache`.
-fn folder() -> Option<PathBuf> {
-    let cache = env::var_os("XDG_CACHE_HOME").filter(|path| !path.is_empty()).map(PathBuf::from);
-    Some(cache.or_else(|| Some(env::home_dir()?.join(".cache")))?.join("kbootstrap"))
 }
 
 /// The file's text if it has the right digest.

@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use super::Kustomize;
 use super::check::KUSTOMIZE;
 use crate::diag::{Problem, Problems, Span};
 use crate::input::{self, Unreadable};
 use crate::model::component::Component;
 use crate::model::invalid::Invalid;
-use crate::shell;
+use crate::platform::programs::Programs;
 use crate::yaml::{self, Dialect};
 
 /// The names that Kustomize looks for.
@@ -24,7 +23,7 @@ pub struct File {
 }
 
 impl File {
-    fn new(name: String, text: Result<String, Invalid>) -> Self {
+    pub fn new(name: String, text: Result<String, Invalid>) -> Self {
         match text {
             Ok(text) => Self { name, text, problems: Vec::new() },
             Err(why) => Self { name, text: String::new(), problems: vec![(0, why)] },
@@ -69,12 +68,12 @@ pub fn of(component: &Component) -> Vec<File> {
 
 /// The output of the kustomization at this path, or else the file, or all YAML and JSON files in the folder and its subfolders.
 /// There is at least one, if only to carry a problem.
-pub fn at(path: &Path, kustomize: Kustomize<'_>) -> Vec<File> {
+pub fn at(path: &Path, programs: &dyn Programs) -> Vec<File> {
     let named = |path: &Path| path.display().to_string();
     let folder = if is_kustomization(path) { path.parent().unwrap_or(path) } else { path };
     let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
     if has_kustomization(folder) {
-        return vec![File::new(format!("{} (output of Kustomize)", named(folder)), kustomize(folder))];
+        return vec![File::new(format!("{} (output of Kustomize)", named(folder)), programs.kustomize(folder))];
     }
     let mut search = Search::default();
     search.visit(path);
@@ -108,7 +107,7 @@ impl Search {
     fn visit(&mut self, path: &Path) {
         let visited = match fs::metadata(path) {
             Ok(data) if data.is_dir() => self.folder(path),
-            Ok(_) if is_chart(path) => Err(chart(path.parent().unwrap_or(path))),
+            Ok(_) if is_chart(path) => Err(chart()),
             Ok(data) => {
                 self.bytes = self.bytes.saturating_add(data.len());
                 self.found.push((path.to_owned(), None));
@@ -136,7 +135,7 @@ impl Search {
             ));
         }
         if is_chart(&path.join("Chart.yaml")) {
-            return Err(chart(path));
+            return Err(chart());
         }
         let entries: io::Result<Vec<PathBuf>> =
             fs::read_dir(path).map_err(missing)?.map(|entry| Ok(entry?.path())).collect();
@@ -156,10 +155,9 @@ fn missing(why: impl ToString) -> Invalid {
     Invalid::new(why.to_string()).hint("restore it, delete it, or correct `path` in [[platform.manifests]]")
 }
 
-fn chart(folder: &Path) -> Invalid {
-    let folder = shell::quote(&Path::new(".").join(folder).display().to_string());
+fn chart() -> Invalid {
     Invalid::new("this is a Helm chart")
-        .hint(format!("write the output of `helm template NAME {folder}` to a file, and set `path` to that file"))
+        .hint("give it its own entry in [[platform.manifests]], with `chart` instead of `path`")
 }
 
 fn has_kustomization(folder: &Path) -> bool {

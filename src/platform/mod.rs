@@ -1,0 +1,8 @@
+//! What runs on a cluster: turns components, folders, kustomizations and Helm charts into sets of objects.
+//!
+//! `cluster::manifests` compares these sets with the cluster, and `api::ops` applies them.
+
+mod cache;
+pub mod download;
+pub mod manifests;
+pub mod programs;

@@ -12,7 +12,7 @@ use super::KubeError;
 use super::manifests::served;
 use super::view::FIELD_MANAGER;
 use crate::model::live::{Identity, ObjectRef};
-use crate::model::manifest::{Manifest, Record, SET};
+use crate::model::manifest::{Manifest, POD_NETWORK, Record, SET};
 
 /// Kinds that are never deleted: with them go data, all objects inside them, or the pods of a node.
 const KEPT: [&str; 7] = [
@@ -40,6 +40,7 @@ pub(super) async fn find(
     records: &BTreeMap<String, Record>,
     wanted: &[&Manifest],
 ) -> Result<BTreeMap<String, Vec<ObjectRef>>, KubeError> {
+    let sets: BTreeSet<&str> = wanted.iter().filter_map(|it| it.object["metadata"]["labels"][SET].as_str()).collect();
     let wanted: BTreeSet<Identity<'_>> = wanted.iter().map(|manifest| manifest.name.identity()).collect();
     let recorded = records.iter().flat_map(|(set, record)| record.objects.keys().map(move |name| (set, name)));
     let recorded: Vec<(&String, &ObjectRef)> =
@@ -51,6 +52,10 @@ pub(super) async fn find(
     let owners = owners_of_claims(client).await?;
     let found = try_join_all(recorded.iter().map(|(_, name)| metadata(client, name))).await?;
     for ((set, name), object) in recorded.into_iter().zip(found) {
+        // Without its pod network, the cluster stops. Its entry may only be commented out.
+        let is_network =
+            |object: &ObjectMeta| object.annotations.as_ref().is_some_and(|all| all.contains_key(POD_NETWORK));
+        let object = object.filter(|object| sets.contains(set.as_str()) || !is_network(object));
         if object.is_some_and(|object| stays(set, name, &object, &owners).is_none()) {
             left.entry(set.clone()).or_default().push(name.clone());
         }

@@ -45,7 +45,8 @@ impl Check {
         };
         let spec = match loaded {
             Ok(spec) => {
-                let is_here = |it: &&Entry| it.source.paths().iter().all(|path| path.exists()) && !needs_download(&it.source);
+                let is_here =
+                    |it: &&Entry| it.source.paths().iter().all(|path| path.exists()) && !needs_download(&it.source);
                 let here: Vec<Entry> = spec.manifests.iter().filter(is_here).cloned().collect();
                 let sets = manifests::read(&spec.components, &here, spec.release.kubernetes, &Installed);
                 sets.map(|sets| ([warnings(&spec), manifests::warnings(&sets)].concat(), spec))
@@ -82,7 +83,8 @@ fn warnings(spec: &ClusterSpec) -> Vec<String> {
     let missing = files.into_iter().filter(|path| !path.exists());
     let missing = missing.map(|path| format!("{} not found on this machine", path.display()));
     let charts = spec.manifests.iter().filter(|set| needs_download(&set.source));
-    let missing = missing.chain(charts.map(|set| format!("the chart of {} isn't checked until `plan` has downloaded it", set.name)));
+    let missing = missing
+        .chain(charts.map(|set| format!("the chart of {} isn't checked until `plan` has downloaded it", set.name)));
     spec.release.notice().into_iter().chain(missing).chain(wrong_key(spec)).chain(wrong_cri_dockerd(spec)).collect()
 }
 

@@ -1,6 +1,8 @@
 //! Components of the platform and the user's own manifests, set by set: objects that are new or differ. What left its set is
 //! deleted only with `up --prune`.
 
+use std::sync::LazyLock;
+
 use serde_json::Value;
 
 use super::changed;
@@ -8,8 +10,8 @@ use crate::{
     model::{
         cluster::ClusterSpec,
         live::Live,
-        manifest::{LiveSets, Manifest, Phase, SetChange, State},
-        op::{ClusterOp, Finding},
+        manifest::{LiveSets, Manifest, Phase, SetChange, State, UserSet},
+        op::{ClusterOp, Finding, Op},
         plan::{Change, Notice, Verdict},
         subset::Difference,
     },
@@ -23,57 +25,120 @@ const LIMIT_S: u32 = 600;
 /// Fields that may contain passwords under any name. The last one is an annotation with a copy of the whole object.
 const PRIVATE: [&str; 5] = ["binaryData", "data", "env", "stringData", "io/last-applied-configuration"];
 
-/// Judges the sets of one phase. Those that have left the inventory are deleted in the last one.
-pub fn judge(spec: &ClusterSpec, live: Option<&Live>, phase: Phase) -> Verdict {
+/// Applies the user's pod network. Waiting for it, pruning it and reporting rejected manifests is left to [`judge`]: a failure
+/// here would stop all repairs of the cluster, and its pods may need nodes that haven't joined yet.
+pub fn judge_network(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
+    let mut changes = Changes::new(live);
+    for set in spec.sets.iter().flatten() {
+        let there = changes.there;
+        let (lines, applied) =
+            compare(set.objects.iter().filter(|it| is_early(set, it, there)), there, &mut changes.disrupts);
+        if !lines.is_empty() {
+            changes.add(lines, "apply", SetChange { finishes: false, ..change_of(set, &applied) }, 0);
+        }
+    }
+    changes.verdict()
+}
+
+pub fn judge(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
     let Some(sets) = &spec.sets else { return Verdict::Satisfied };
-    let nothing = LiveSets::default();
-    let there = live.map_or(&nothing, |live| &live.sets);
-    let none: &[Manifest] = &[];
-    let is_wanted = |name: &str| sets.iter().any(|set| set.name.as_str() == name);
-    let ended = there
-        .left
-        .keys()
-        .filter(|name| phase == Phase::Workloads && !is_wanted(name))
-        .map(|name| (name.as_str(), none));
-    let all = sets
-        .iter()
-        .filter(|set| set.phase == phase)
-        .map(|set| (set.name.as_str(), set.objects.as_slice()))
-        .chain(ended);
-    let (mut diff, mut disrupts, mut ops) = (Vec::new(), Vec::new(), Vec::new());
-    for (set, manifests) in all {
-        let (mut lines, applied) = compare(manifests, there, &mut disrupts);
-        let gone = there.left.get(set).filter(|_| spec.prune).cloned().unwrap_or_default();
-        lines.extend(gone.iter().map(|name| format!("- {name}")));
-        disrupts.extend(gone.iter().map(|name| format!("deletes {name}")));
-        if lines.is_empty() {
-            if manifests.is_empty() || there.finished.contains(set) {
-                continue;
-            }
+    let mut changes = Changes::new(live);
+    let there = changes.there;
+    let gone = |set: &str| there.left.get(set).filter(|_| spec.prune).cloned().unwrap_or_default();
+    for set in sets {
+        let (early, late): (Vec<&Manifest>, Vec<&Manifest>) =
+            set.objects.iter().partition(|it| is_early(set, it, there));
+        let rejected = late.iter().filter(|it| is_rejected(it, there)).count();
+        let (mut lines, applied) = compare(late, there, &mut changes.disrupts);
+        let change = SetChange { gone: gone(set.name.as_str()), ..change_of(set, &applied) };
+        if !compare(early, there, &mut Vec::new()).0.is_empty() {
+            lines.push("~ its workloads become ready".to_owned());
+        } else if lines.is_empty() && change.gone.is_empty() && !there.finished.contains(set.name.as_str()) {
             lines.push("~ the last run didn't finish, or the set didn't become ready".to_owned());
         }
-        diff.push(format!("{set}:"));
-        diff.extend(lines);
-        let objects = manifests.iter().map(|manifest| (manifest.name.clone(), manifest.digest().to_owned())).collect();
-        let call =
-            ClusterOp::ApplySet(SetChange { set: set.to_owned(), yaml: render::documents(&applied), objects, gone });
-        let what = if manifests.is_empty() { "remove" } else { "apply" };
-        let is_rejected = |manifest: &&Manifest| matches!(there.states.get(&manifest.name), Some(State::Rejected(_)));
-        let finding = match manifests.iter().filter(is_rejected).count() {
-            0 => Finding::Differences,
-            count => Finding::Rejected(count),
+        changes.add(lines, if set.phase == Phase::PodNetwork { "finish" } else { "apply" }, change, rejected);
+    }
+    let names: Vec<String> = sets.iter().map(|set| set.name.to_string()).collect();
+    for set in there.left.keys().filter(|set| !names.contains(set)) {
+        // Any other set may be its replacement.
+        let change = SetChange {
+            set: set.clone(),
+            gone: gone(set),
+            needs: names.clone(),
+            finishes: true,
+            ..SetChange::default()
         };
-        ops.push(op::cluster("cluster.manifests", format!("{what} {set}"), call, LIMIT_S).found(finding));
+        changes.add(Vec::new(), "remove", change, 0);
     }
-    if ops.is_empty() {
-        return Verdict::Satisfied;
+    changes.verdict()
+}
+
+fn is_rejected(manifest: &Manifest, there: &LiveSets) -> bool {
+    matches!(there.states.get(&manifest.name), Some(State::Rejected(_)))
+}
+
+/// Whether [`judge_network`] applies it.
+fn is_early(set: &UserSet, manifest: &Manifest, there: &LiveSets) -> bool {
+    set.phase == Phase::PodNetwork && !is_rejected(manifest, there)
+}
+
+fn change_of(set: &UserSet, applied: &[Value]) -> SetChange {
+    SetChange {
+        set: set.name.to_string(),
+        yaml: render::documents(applied),
+        objects: set.objects.iter().map(|manifest| (manifest.name.clone(), manifest.digest().to_owned())).collect(),
+        gone: Vec::new(),
+        needs: set.needs.iter().map(ToString::to_string).collect(),
+        finishes: true,
     }
-    let disrupts = (!disrupts.is_empty()).then(|| disrupts.join("\n"));
-    Verdict::Change(Change { diff, ops, disrupts })
+}
+
+/// The changes of one step, with an op for each set.
+struct Changes<'a> {
+    there: &'a LiveSets,
+    diff: Vec<String>,
+    disrupts: Vec<String>,
+    ops: Vec<Op>,
+}
+
+impl<'a> Changes<'a> {
+    fn new(live: Option<&'a Live>) -> Self {
+        static NOTHING: LazyLock<LiveSets> = LazyLock::new(LiveSets::default);
+        Self {
+            there: live.map_or(&NOTHING, |live| &live.sets),
+            diff: Vec::new(),
+            disrupts: Vec::new(),
+            ops: Vec::new(),
+        }
+    }
+
+    /// Adds a set, unless nothing changes in it.
+    fn add(&mut self, mut lines: Vec<String>, verb: &str, change: SetChange, rejected: usize) {
+        lines.extend(change.gone.iter().map(|name| format!("- {name}")));
+        if lines.is_empty() {
+            return;
+        }
+        self.disrupts.extend(change.gone.iter().map(|name| format!("deletes {name}")));
+        self.diff.push(format!("{}:", change.set));
+        self.diff.extend(lines);
+        let finding = if rejected == 0 { Finding::Differences } else { Finding::Rejected(rejected) };
+        let what = format!("{verb} {}", change.set);
+        self.ops.push(op::cluster("cluster.manifests", what, ClusterOp::ApplySet(change), LIMIT_S).found(finding));
+    }
+
+    fn verdict(self) -> Verdict {
+        let Self { diff, disrupts, ops, .. } = self;
+        let disrupts = (!disrupts.is_empty()).then(|| disrupts.join("\n"));
+        if ops.is_empty() { Verdict::Satisfied } else { Verdict::Change(Change { diff, ops, disrupts }) }
+    }
 }
 
 /// What applying these manifests changes, with the objects to apply.
-fn compare(manifests: &[Manifest], there: &LiveSets, disrupts: &mut Vec<String>) -> (Vec<String>, Vec<Value>) {
+fn compare<'a>(
+    manifests: impl IntoIterator<Item = &'a Manifest>,
+    there: &LiveSets,
+    disrupts: &mut Vec<String>,
+) -> (Vec<String>, Vec<Value>) {
     let (mut lines, mut applied) = (Vec::new(), Vec::new());
     for Manifest { name, object, place } in manifests {
         match there.states.get(name) {
@@ -136,12 +201,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        model::{
-            live::ObjectRef,
-            manifest::{Place, UserSet},
-            op::Work,
-            subset::differences,
-        },
+        model::{live::ObjectRef, manifest::Place, op::Work, subset::differences},
         step::testing,
     };
 
@@ -157,7 +217,7 @@ mod tests {
             Manifest::new(&name, ObjectRef::of(object).unwrap(), object.clone(), place)
         };
         let objects = (1..).zip(objects).map(manifest).collect();
-        UserSet { name, phase: Phase::Workloads, objects }
+        UserSet { name, phase: Phase::Workloads, needs: Vec::new(), objects }
     }
 
     /// A cluster with this set, as after a successful run.
@@ -171,7 +231,7 @@ mod tests {
     fn judged(sets: Vec<UserSet>, live: Option<&Live>, prune: bool) -> Verdict {
         let mut spec = testing::spec();
         (spec.sets, spec.prune) = (Some(sets), prune);
-        judge(&spec, live, Phase::Workloads)
+        judge(&spec, live)
     }
 
     /// The change, and its only op.
@@ -189,10 +249,7 @@ mod tests {
         assert_eq!(change.diff, ["shop:", "+ ConfigMap/shop/a", "+ Deployment/shop/web"]);
         assert!(matches!(judged(vec![shop.clone()], Some(&applied(&shop)), false), Verdict::Satisfied));
         assert!(matches!(judged(vec![], Some(&Live::default()), true), Verdict::Satisfied));
-        assert!(
-            matches!(judge(&testing::spec(), Some(&applied(&shop)), Phase::Workloads), Verdict::Satisfied),
-            "another command"
-        );
+        assert!(matches!(judge(&testing::spec(), Some(&applied(&shop))), Verdict::Satisfied), "another command");
     }
 
     #[test]
@@ -281,15 +338,21 @@ mod tests {
     }
 
     #[test]
-    fn each_set_is_judged_in_its_phase_and_deleted_in_the_last() {
-        let mut live = Live::default();
-        live.sets.left.insert("old".into(), vec![ObjectRef::of(&object("ConfigMap", "b")).unwrap()]);
+    fn pod_network_is_applied_early_and_all_that_can_fail_comes_last() {
+        let network =
+            UserSet { phase: Phase::PodNetwork, ..set(&[object("ConfigMap", "a"), object("ConfigMap", "b")]) };
+        let mut live = applied(&network);
+        live.sets.states.insert(network.objects[0].name.clone(), State::Absent);
+        live.sets.states.insert(network.objects[1].name.clone(), State::Rejected("no".into()));
+        live.sets.left.insert("shop".into(), vec![ObjectRef::of(&object("ConfigMap", "c")).unwrap()]);
         let mut spec = testing::spec();
-        (spec.sets, spec.prune) =
-            (Some(vec![UserSet { phase: Phase::PodNetwork, ..set(&[object("ConfigMap", "a")]) }]), true);
-        let diff = |phase| testing::change(judge(&spec, Some(&live), phase)).diff;
-        assert_eq!(diff(Phase::PodNetwork), ["shop:", "+ ConfigMap/shop/a"]);
-        assert_eq!(diff(Phase::Workloads), ["old:", "- ConfigMap/shop/b"]);
+        spec.sets = Some(vec![network.clone()]);
+        let early = testing::change(judge_network(&spec, Some(&live)));
+        assert_eq!(early.diff, ["shop:", "+ ConfigMap/shop/a"]);
+        assert!(matches!(&early.ops[0].work, Work::Cluster(ClusterOp::ApplySet(SetChange { finishes: false, .. }))));
+        let (late, op) = planned(vec![network], &live, true);
+        assert_eq!(late.diff, ["shop:", "! shop.yaml:2: no", "~ its workloads become ready", "- ConfigMap/shop/c"]);
+        assert!(op.finishes && !op.yaml.contains("name: a"));
     }
 
     /// Repairs of the cluster must not wait until somebody has corrected a manifest.

@@ -13,7 +13,6 @@ pub use manifests::notices;
 use crate::model::{
     cluster::{ClusterSpec, NetworkKind},
     live::{Cluster, Live, ObjectRef},
-    manifest::Phase,
     op::ClusterOp,
     plan::Verdict,
     step::{Action, Step, StepKind},
@@ -36,14 +35,14 @@ pub fn judge_cluster(step: &Step, spec: &ClusterSpec, cluster: &Cluster, changes
     };
     let StepKind::Action(action) = &step.kind else { return Verdict::Satisfied };
     match action {
-        Action::Network if spec.network.kind == NetworkKind::None => manifests::judge(spec, live, Phase::PodNetwork),
+        Action::Network if spec.network.kind == NetworkKind::None => manifests::judge_network(spec, live),
         Action::Network => network::judge(spec, live),
         Action::ClusterIdentity => identity(live),
         Action::ClusterConfig => config::judge(spec, live),
         Action::CorednsSpread => coredns::judge(spec, live),
         Action::Tokens => tokens(live),
         Action::HealthCheck => health_check::judge(spec, live, changes),
-        Action::Manifests => manifests::judge(spec, live, Phase::Workloads),
+        Action::Manifests => manifests::judge(spec, live),
         Action::CriDockerd
         | Action::ImageMirrors
         | Action::Pki

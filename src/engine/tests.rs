@@ -318,7 +318,7 @@ async fn manifests_are_applied_although_a_control_plane_failed() {
         let change = Changes { diff: Vec::new(), ops: vec![op], disrupts: None };
         Item { waits: vec![gate], ..item(step, Verdict::Change(change)) }
     };
-    let set = SetChange { set: "shop".to_owned(), yaml: String::new(), objects: BTreeMap::new(), gone: Vec::new() };
+    let set = SetChange::default();
     let turn = Gate::Turn("cp1".parse().unwrap());
     let mut plan = changes(&["cp1"]);
     plan.chains[0].items[0].opens.add(turn.clone());
@@ -337,6 +337,33 @@ async fn manifests_are_applied_although_a_control_plane_failed() {
         _ => None,
     });
     assert_eq!(started.collect::<Vec<_>>(), ["platform.manifests"]);
+}
+
+/// Without a kubeconfig, every set fails.
+#[tokio::test]
+async fn a_failed_set_stops_only_those_that_need_it() {
+    let apply = |(set, needs): (&str, &[&str])| {
+        let change =
+            SetChange { set: set.into(), needs: needs.iter().map(|it| (*it).into()).collect(), ..SetChange::default() };
+        Op::new("test", set, Work::Cluster(ClusterOp::ApplySet(change)), 1)
+    };
+    let ops = [("db", &[][..]), ("api", &["db"]), ("web", &["api"]), ("logs", &["unchanged"])].map(apply).into();
+    let items = vec![item("platform.manifests", Verdict::Change(Changes { diff: Vec::new(), ops, disrupts: None }))];
+    let plan = Plan { chains: vec![Chain { owner: Owner::Cluster, items }], ..Plan::default() };
+    let node =
+        locked("cp1").on_observe("admin.conf", says("no kubeconfig")).on_observe("admin.conf", says("no kubeconfig"));
+    let world = World::new([node], [(live(), plan.clone()), (live(), plan.clone()), (live(), plan)]);
+    let operator = Recorder::default();
+    assert_eq!(world.run(&operator).await, Ok(ExitStatus::Failed));
+    let events = operator.events.lock().unwrap();
+    let failure =
+        events.iter().find_map(|event| if let Event::Failed { failure, .. } = event { Some(failure) } else { None });
+    let (what, rest) = failure.map(|it| (it.what.as_str(), it.stderr.join("\n"))).unwrap();
+    assert_eq!(what, "db");
+    assert!(
+        rest.contains("skipped: api, because it needs db\nskipped: web, because it needs api\nalso failed: logs"),
+        "{rest}"
+    );
 }
 
 #[tokio::test(start_paused = true)]

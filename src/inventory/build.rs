@@ -101,6 +101,7 @@ pub fn cluster(document: &Document<'_>, raw: raw::Inventory) -> Option<ClusterSp
         Some(Entry {
             name: given.name?.value,
             source: given.source?,
+            needs: given.needs.map(|needs| needs.into_iter().map(|it| it.value).collect()),
             phase: given.phase.map(|it| it.value).unwrap_or_default(),
             namespace: given.namespace.map(|it| it.value),
         })

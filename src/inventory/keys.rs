@@ -133,6 +133,7 @@ pub const KEYS: &[Key] = &[
     key("platform.manifests.values", Live, "none", "values of the chart: a file, a table, or a list of these"),
     key("platform.manifests.hooks", Live, "a chart with hooks is refused", "the chart's hooks: apply (as ordinary objects) or skip"),
     key("platform.manifests.api-versions", Live, "none", "APIs that the chart asks for, and that no earlier entry defines"),
+    key("platform.manifests.needs", Live, "all components and earlier entries", "it's skipped if one of these fails"),
     key("platform.manifests.phase", Live, "workloads", "when it's applied: pod-network (before the health check) or workloads"),
     key("platform.manifests.namespace", Live, "none", "namespace of its objects, like `kubectl apply -n`"),
     key("override.cluster", Rolling, "none", "merged into kubeadm's ClusterConfiguration"),

@@ -258,6 +258,7 @@ pub struct Manifests {
     pub namespace: Option<At<Namespace>>,
     pub source: Option<Source>,
     pub phase: Option<At<Phase>>,
+    pub needs: Option<Vec<At<SetName>>>,
 }
 
 /// `[[node]]`

@@ -19,6 +19,8 @@ use super::subset::Difference;
 pub const SET: &str = "kbootstrap/manifests";
 /// Annotation of every object of a set: the digest of its manifest. It shows that fields were removed from the manifest.
 pub const DIGEST: &str = "kbootstrap/digest";
+/// Annotation of the objects of a set that is the pod network.
+pub const POD_NETWORK: &str = "kbootstrap/pod-network";
 /// Label of the ConfigMap that records a set: the set's name.
 pub const RECORD: &str = "kbootstrap/record";
 
@@ -32,6 +34,9 @@ pub struct Entry {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace: Option<Namespace>,
     pub phase: Phase,
+    /// Components and earlier entries that it needs. All of them, if `None`.
+    #[serde(skip)]
+    pub needs: Option<Vec<SetName>>,
 }
 
 /// Where the objects of a set come from.
@@ -72,6 +77,8 @@ pub enum Phase {
 pub struct UserSet {
     pub name: SetName,
     pub phase: Phase,
+    /// Sets that are applied before it, and must not have failed.
+    pub needs: Vec<SetName>,
     pub objects: Vec<Manifest>,
 }
 
@@ -103,6 +110,14 @@ impl Manifest {
         mark(&mut object, "labels", SET, set.as_str());
         mark(&mut object, "annotations", DIGEST, &digest);
         Self { name, object, place }
+    }
+
+    #[must_use]
+    pub fn in_phase(mut self, phase: Phase) -> Self {
+        if phase == Phase::PodNetwork {
+            mark(&mut self.object, "annotations", POD_NETWORK, "true");
+        }
+        self
     }
 
     /// The digest in the annotation.
@@ -235,7 +250,7 @@ pub enum State {
 }
 
 /// A change of a set.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SetChange {
     pub set: String,
     /// New and changed objects, as YAML documents.
@@ -244,6 +259,10 @@ pub struct SetChange {
     pub objects: BTreeMap<ObjectRef, String>,
     /// Objects to delete.
     pub gone: Vec<ObjectRef>,
+    /// The change is skipped if that of one of these sets has failed.
+    pub needs: Vec<String>,
+    /// Whether it waits until the set is ready. Otherwise, a later change does.
+    pub finishes: bool,
 }
 
 #[cfg(test)]

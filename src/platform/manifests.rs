@@ -80,7 +80,9 @@ fn of_entry<'a>(
 ) -> Set<'a> {
     let found = match &entry.source {
         Source::Path(path) => all_objects(files::at(path, programs), files),
-        Source::Chart(chart) => chart::objects(&chart::rendering(entry, chart, earlier, kubernetes), programs, files),
+        Source::Chart(chart) => {
+            chart::objects(&chart::rendering(entry, chart, earlier, kubernetes), earlier, programs, files)
+        }
     };
     Set { name: &entry.name, entry: Some(entry), found }
 }
@@ -88,6 +90,9 @@ fn of_entry<'a>(
 /// Gives objects their namespaces, and finds those that are defined twice.
 fn settle(sets: Vec<Set<'_>>, kubernetes: KubeVersion, files: &mut [File]) -> Vec<UserSet> {
     let scopes: Scopes = sets.iter().flat_map(|set| &set.found).filter_map(|it| defines(&it.object)).collect();
+    let phase = |entry: Option<&Entry>| entry.map(|it| it.phase).unwrap_or_default();
+    let late = sets.iter().filter(|set| phase(set.entry) == Phase::Workloads).flat_map(|set| &set.found);
+    let late: Scopes = late.filter_map(|it| defines(&it.object)).collect();
     let (mut settled, mut known) = (Vec::new(), BTreeMap::new());
     for Set { name: set, entry, found } in sets {
         let mut objects = Vec::new();
@@ -102,9 +107,17 @@ fn settle(sets: Vec<Set<'_>>, kubernetes: KubeVersion, files: &mut [File]) -> Ve
                 problems.push((line, why.hint("remove one of the two")));
             }
             problems.extend(placed.err().map(|why| (line, why)));
-            objects.push(Manifest::new(set, name, object, place));
+            if phase(entry) == Phase::PodNetwork && late.contains_key(&(name.group().to_owned(), name.kind.clone())) {
+                let why =
+                    Invalid::new(format!("{name} is part of the pod network, but its kind is defined after that"));
+                problems.push((line, why.hint("turn it off in `values`, or move it to an entry without `phase`")));
+            }
+            objects.push(Manifest::new(set, name, object, place).in_phase(phase(entry)));
         }
-        settled.push(UserSet { name: set.clone(), phase: entry.map(|it| it.phase).unwrap_or_default(), objects });
+        // Components don't need each other.
+        let earlier = || settled.iter().map(|it: &UserSet| it.name.clone()).collect();
+        let needs = entry.map(|it| it.needs.clone().unwrap_or_else(earlier)).unwrap_or_default();
+        settled.push(UserSet { name: set.clone(), phase: phase(entry), needs, objects });
     }
     settled
 }

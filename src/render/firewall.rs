@@ -54,10 +54,10 @@ pub fn tcp_ports(spec: &ClusterSpec, from: &NodeSpec, to: &NodeSpec, for_metrics
     listed(spec, &ports)
 }
 
-/// The ports that are needed, and those of the platform's components and the user's pod network.
+/// The ports that are needed, and those of the platform's components.
 fn listed(spec: &ClusterSpec, ports: &[(u16, bool)]) -> String {
     let needed = ports.iter().filter(|(_, needed)| *needed).map(|(port, _)| port);
-    let needed = needed.chain(spec.components.iter().flat_map(|component| &component.ports)).chain(&spec.network.ports);
+    let needed = needed.chain(spec.components.iter().flat_map(|component| &component.ports));
     needed.map(u16::to_string).collect::<Vec<_>>().join(",")
 }
 
@@ -74,10 +74,13 @@ pub fn openings<'a>(
     };
     let mut all = Vec::new();
     let udp = listed(spec, &[(VXLAN_PORT, spec.network.kind == NetworkKind::Flannel)]);
+    // Not among the `tcp_ports`, which are tested: these may be open only for UDP.
+    let of_network = spec.network.ports.iter().map(u16::to_string).collect::<Vec<_>>().join(",");
     for other in others.into_iter().filter(|other| other.name != node.name) {
         let tcp = tcp_ports(spec, other, node, true);
         for ip in other.node_ips.iter() {
             all.extend([opening(ip, "tcp", &tcp), opening(ip, "udp", &udp)]);
+            all.extend([opening(ip, "tcp", &of_network), opening(ip, "udp", &of_network)]);
         }
     }
     // A pod has its own address when it connects to its node, such as CoreDNS to the API server there.
@@ -266,5 +269,15 @@ mod tests {
             nft -f -\n\n\
             nft -f -\nflush chain inet host kbootstrap_forward\ndelete chain inet host kbootstrap_forward\n";
         assert_eq!(calls("close"), wanted);
+    }
+
+    #[test]
+    fn ports_of_the_users_network_are_opened_but_not_tested() {
+        let mut spec = crate::step::testing::spec();
+        spec.network.ports = vec![4789, 5473];
+        let opened =
+            openings(&spec, &spec.nodes[0], &spec.nodes[1..2]).into_iter().filter(|it| it.ports == "4789,5473");
+        assert_eq!(opened.map(|it| it.protocol).collect::<Vec<_>>(), ["tcp", "udp"]);
+        assert!(!tcp_ports(&spec, &spec.nodes[0], &spec.nodes[1], false).contains("4789"));
     }
 }

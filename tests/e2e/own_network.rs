@@ -26,6 +26,17 @@ pub fn first_up_succeeds(lab: &Lab) {
     let (_, step) = planned.split_once("cluster.network").expect("a change of the network");
     assert!(step.contains("+ DaemonSet/kube-flannel/kube-flannel"), "{planned}");
     charts::up(lab, "");
+
+    lab.edit_inventory(|text| {
+        text.replace("name = \"flannel\"", "name = \"renamed\"").replace("\"flannel\"", "\"nothing\"")
+    });
+    charts::write(
+        &lab.folder().join("nothing"),
+        &[("templates/a.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}")],
+    );
+    let planned = kb(lab, "up --plan --prune").success();
+    assert!(planned.contains("+ ConfigMap/kube-flannel/a") && !planned.contains("- DaemonSet"), "{planned}");
+    lab.edit_inventory(|text| text.replace("\"renamed\"", "\"flannel\"").replace("\"nothing\"", "\"flannel\""));
 }
 
 fn assert_only_ours(lab: &Lab) {

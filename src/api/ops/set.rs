@@ -25,7 +25,7 @@ pub(super) async fn apply(
     until: Instant,
     mut waiting: Waiting<'_>,
 ) -> Result<Vec<String>, ActionError> {
-    let SetChange { set, yaml, objects, gone } = change;
+    let SetChange { set, yaml, objects, gone, finishes, .. } = change;
     let created = session.call(move |client| async move { created(&client, set, objects).await }).await;
     let created = created.map_err(ActionError::of(format!("read what {set} consists of")))?;
     let mut all = Record { objects: created, finished: false };
@@ -34,6 +34,9 @@ pub(super) async fn apply(
     let mut remarks = Vec::new();
     if !yaml.is_empty() {
         remarks = apply::apply(session, set, yaml, until, &mut waiting).await?;
+    }
+    if !finishes {
+        return Ok(remarks);
     }
     remarks.extend(delete(session, set, gone, until, &mut waiting).await?);
     ready(session, set, objects, until, &mut waiting).await?;

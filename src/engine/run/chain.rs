@@ -3,6 +3,7 @@
 mod batch;
 mod progress;
 mod reboot;
+mod sets;
 
 use std::{
     sync::{Arc, atomic::AtomicUsize},
@@ -127,7 +128,7 @@ impl<'a> Walk<'a> {
 
     async fn item(&mut self, item: &'a Item) -> Result<(), End> {
         // One failed node must not keep the user's manifests out of the cluster.
-        if self.skipped.is_some() && !applies_sets(item) {
+        if self.skipped.is_some() && !sets::applies_sets(item) {
             return Ok(());
         }
         if item.waits.iter().any(|gate| !self.gates.is_open(gate)) {
@@ -165,7 +166,15 @@ impl<'a> Walk<'a> {
         }
         self.begin(item);
         let began = Instant::now();
-        for op in &change.ops {
+        if sets::applies_sets(item) { self.sets(item).await } else { self.ops(item).await }?;
+        self.changed += 1;
+        self.finished(item, Outcome::Changed, began.elapsed().as_secs_f64());
+        Ok(())
+    }
+
+    /// Runs ops that aren't part of a batch, up to the first that fails.
+    async fn ops(&mut self, item: &'a Item) -> Result<(), End> {
+        for op in item.verdict.ops() {
             let call = match &op.work {
                 Work::Cluster(call) => call,
                 Work::Reboot { script, boot } => {
@@ -182,8 +191,6 @@ impl<'a> Walk<'a> {
                 self.diverted = None;
             }
         }
-        self.changed += 1;
-        self.finished(item, Outcome::Changed, began.elapsed().as_secs_f64());
         Ok(())
     }
 
@@ -285,11 +292,6 @@ impl<'a> Walk<'a> {
     fn link(&self) -> &Arc<Link> {
         self.run.link(&self.chain.owner).expect("every chain with work has a link")
     }
-}
-
-/// Whether an item changes the user's manifests.
-fn applies_sets(item: &Item) -> bool {
-    item.verdict.ops().iter().any(|op| matches!(op.work, Work::Cluster(ClusterOp::ApplySet(_))))
 }
 
 /// The hint for most interruptions.

@@ -3,11 +3,12 @@
 
 use crate::diag::Problem;
 use crate::diag::toml::{At, Document};
-use crate::inventory::raw::Inventory;
+use crate::inventory::raw::{Inventory, Manifests};
 use crate::model::{cluster::NetworkKind, manifest::Phase, name::SetName};
 
 pub fn check(document: &Document<'_>, raw: &Inventory) {
     own_network(document, raw);
+    needs(document, raw);
     let components = raw.components.iter().map(|At { value, span }| (&value.name, span));
     let sets = raw.manifests.iter().filter_map(|set| set.name.as_ref()).map(|At { value, span }| (value, span));
     let names: Vec<(&SetName, _)> = components.chain(sets).collect();
@@ -26,6 +27,20 @@ pub fn check(document: &Document<'_>, raw: &Inventory) {
     }
 }
 
+fn needs(document: &Document<'_>, raw: &Inventory) {
+    let phase = |set: &Manifests| set.phase.as_ref().map(|it| it.value).unwrap_or_default();
+    for (index, set) in raw.manifests.iter().enumerate() {
+        let before = raw.manifests.iter().enumerate().filter(|(at, other)| (phase(other), *at) < (phase(set), index));
+        let components = raw.components.iter().filter(|_| phase(set) == Phase::Workloads).map(|it| &it.value.name);
+        let known: Vec<&SetName> =
+            before.filter_map(|(_, it)| Some(&it.name.as_ref()?.value)).chain(components).collect();
+        for At { value, span } in set.needs.iter().flatten().filter(|it| !known.contains(&&it.value)) {
+            let problem = Problem::at(span.clone(), format!("no component or earlier entry is called {value}"));
+            document.push(problem.hint("correct the name, or move that entry before this one"));
+        }
+    }
+}
+
 fn own_network(document: &Document<'_>, raw: &Inventory) {
     let no_proxy = raw.network.kube_proxy.as_ref().filter(|it| !it.value).map(|it| &it.span);
     if let Some(span) = no_proxy.filter(|_| !raw.overrides.kube_proxy.is_empty()) {
@@ -36,7 +51,11 @@ fn own_network(document: &Document<'_>, raw: &Inventory) {
         return;
     }
     let phases = raw.manifests.iter().filter_map(|set| set.phase.as_ref()).filter(|it| it.value == Phase::PodNetwork);
-    for span in phases.map(|it| &it.span).chain(no_proxy).chain(raw.network.ports.iter().map(|it| &it.span)) {
+    for span in phases
+        .map(|it| &it.span)
+        .chain(no_proxy)
+        .chain(raw.network.ports.iter().filter(|it| !it.value.is_empty()).map(|it| &it.span))
+    {
         let problem = Problem::at(span.clone(), "this is for a pod network of your own, but kbootstrap installs one");
         document.push(problem.hint("for a new cluster, set `kind = \"none\"` under [network]; otherwise remove it"));
     }

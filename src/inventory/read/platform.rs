@@ -17,6 +17,7 @@ pub fn platform(mut table: Table<'_>, places: &Places) -> (Vec<At<Component>>, V
 
 fn entry(mut table: Table<'_>, places: &Places) -> Manifests {
     table.need("name", "`name = \"shop\"`");
+    let (name, namespace) = (table.parsed("name"), table.parsed("namespace"));
     let source = match table.value("chart") {
         Some(given) => {
             refuse(&mut table, &["path"], "an entry has either `path` or `chart`", "give each its own entry");
@@ -31,9 +32,9 @@ fn entry(mut table: Table<'_>, places: &Places) -> Manifests {
         }
     };
     let phase = table.choice("phase", &[("pod-network", Phase::PodNetwork), ("workloads", Phase::Workloads)]);
-    let entry = Manifests { name: table.parsed("name"), source, phase, namespace: table.parsed("namespace") };
+    let needs = table.value("needs").map(|needs| needs.one_or_more().iter().filter_map(Value::parsed).collect());
     table.finish(elsewhere);
-    entry
+    Manifests { name, namespace, source, phase, needs }
 }
 
 fn chart(table: &mut Table<'_>, given: &Value<'_>, places: &Places) -> Option<Chart> {
@@ -125,6 +126,7 @@ mod tests {
             ("chart = 'a'; repository = 'example.com'; version = '1.2.3'", "isn't a repository"),
             ("chart = 'a'; repository = 'https://me:hunter2@example.com'; version = '1.2.3'", "has a login"),
             ("chart = 'a'; api-versions = ['a,b']", "isn't the name of an API"),
+            ("path = 'a'; needs = ['web']", "no component or earlier entry is called web"),
             ("path = 'a'; phase = 'pod-network'", "set `kind = \"none\"`"),
             ("path = 'a'; [network]; kube-proxy = false", "set `kind = \"none\"`"),
             ("path = 'a'; [network]; ports = [4240]", "set `kind = \"none\"`"),

@@ -170,9 +170,9 @@ pub fn network(mut table: Table<'_>) -> Network {
 fn ports(value: &Value<'_>) -> At<Vec<u16>> {
     let port = |port: &Value<'_>| u16::try_from(port.number(1, u16::MAX.into())?.value).ok();
     let ports: Vec<u16> = value.one_or_more().iter().filter_map(port).collect();
-    // A rule of iptables takes 15, and kbootstrap has its own.
-    if ports.len() > 8 {
-        value.refuse(&Invalid::new("these are more than 8 ports").hint("open the others with rules of your own"));
+    // A rule of iptables takes 15.
+    if ports.len() > 15 {
+        value.refuse(&Invalid::new("these are more than 15 ports").hint("open the others with rules of your own"));
     }
     At { value: ports, span: value.span() }
 }

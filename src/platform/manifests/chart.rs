@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::{Found, Set, check, checked, files::File, unpack};
 use crate::model::chart::{Chart, Hooks, Rendering};
 use crate::model::manifest::{Entry, Source};
-use crate::model::{invalid::Invalid, kinds, version::KubeVersion};
+use crate::model::{invalid::Invalid, kinds, live::ObjectRef, version::KubeVersion};
 use crate::platform::programs::Programs;
 use crate::yaml::{Dialect, Reader};
 
@@ -41,11 +41,21 @@ fn apis(object: &Value) -> Vec<String> {
 }
 
 /// The objects of a chart. Its templates are added to `files`.
-pub fn objects(rendering: &Rendering<'_>, programs: &dyn Programs, files: &mut Vec<File>) -> Vec<Found> {
+pub fn objects(
+    rendering: &Rendering<'_>,
+    earlier: &[Set<'_>],
+    programs: &dyn Programs,
+    files: &mut Vec<File>,
+) -> Vec<Found> {
     let parts = stable_parts(rendering, programs)
         .unwrap_or_else(|why| vec![(File::new(format!("the chart of {}", rendering.release), Err(why)), Vec::new())]);
     let mut found = Vec::new();
-    for (mut file, listed) in parts {
+    for (mut file, mut listed) in parts {
+        // Helm skips those in the folder `crds` that exist, so several charts may have the same.
+        if file.name.contains("/crds/") && !file.name.contains("/templates/") {
+            let known = || earlier.iter().flat_map(|set| &set.found).chain(&found);
+            listed.retain(|(_, object)| ObjectRef::of(object).is_none_or(|name| known().all(|it| it.name != name)));
+        }
         found.extend(checked(listed, &mut file, files.len()));
         files.push(file);
     }
@@ -94,7 +104,8 @@ fn named(object: &Value) -> String {
 
 /// Hooks that only uninstall or roll back are always left out.
 fn split(output: &str, hooks: Option<Hooks>) -> Vec<Part> {
-    let mut reader = Reader::new(Dialect::Manifest);
+    // As in Helm, the last value of a key counts: charts append the user's labels to their own.
+    let mut reader = Reader::new(Dialect::Configuration);
     let is_wanted =
         |object: &Value| check::hook(object).is_none_or(|(_, installs)| installs && hooks != Some(Hooks::Skip));
     let part = |(index, text): (usize, &str)| {
@@ -121,7 +132,7 @@ fn refuse_hooks(parts: &[Part]) -> Result<(), Invalid> {
 
 fn unstable(what: &str) -> Invalid {
     Invalid::new(format!("each rendering of the chart changes {what}"))
-        .hint("set it in `values`. Many charts can also use an existing Secret, or get certificates from cert-manager")
+        .hint("set it in `values`, or look for a value that turns it off or uses an existing Secret")
 }
 
 /// The paths at which two values differ.

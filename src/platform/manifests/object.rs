@@ -32,10 +32,31 @@ fn add(mut object: Value, line: usize, item_lines: &[usize], objects: &mut Vec<(
 /// Writes values in the form that the API server stores.
 pub fn normalize(object: &mut Value) {
     octal_modes(object, false);
+    drop_placeholders(object);
     if object["kind"] == "Secret"
         && let Some(secret) = object.as_object_mut()
     {
         encode_text(secret);
+    }
+}
+
+/// Controllers fill in these fields. Applying the empty value would erase theirs in every run.
+fn drop_placeholders(object: &mut Value) {
+    let remove = |table: Option<&mut Value>, key: &str, empty: &[Value]| {
+        if let Some(Value::Object(table)) = table {
+            table.retain(|name, value| name != key || !empty.contains(value));
+        }
+    };
+    if object["kind"] == "ClusterRole" && object["aggregationRule"].is_object() {
+        remove(Some(object), "rules", &[Value::Array(Vec::new())]);
+    }
+    let no_ca = ["".into(), "Cg==".into()];
+    if object["kind"] == "APIService" {
+        remove(object.get_mut("spec"), "caBundle", &no_ca);
+    }
+    remove(object.pointer_mut("/spec/conversion/webhook/clientConfig"), "caBundle", &no_ca);
+    for webhook in object.get_mut("webhooks").and_then(Value::as_array_mut).into_iter().flatten() {
+        remove(webhook.get_mut("clientConfig"), "caBundle", &no_ca);
     }
 }
 

@@ -26,6 +26,7 @@ fn read_path(path: &Path, namespace: Option<&str>, minor: u16) -> Result<Vec<Use
         source: Source::Path(path.to_owned()),
         namespace,
         phase: Phase::Workloads,
+        needs: None,
     };
     read(&[], &[set], KubeVersion::new(minor, 0), &Fake)
 }
@@ -297,7 +298,8 @@ fn removed_versions_of_the_api_are_refused_from_their_release_on() {
 fn placeholders_in_values_are_warnings_except_in_scripts() {
     let warned = |kind: &str, rest: &str| {
         let objects = read_text(&(head("v1", kind, "name: a, namespace: b") + rest)).unwrap();
-        warnings(&[UserSet { name: "shop".parse().unwrap(), phase: Phase::Workloads, objects }]).concat()
+        warnings(&[UserSet { name: "shop".parse().unwrap(), phase: Phase::Workloads, needs: Vec::new(), objects }])
+            .concat()
     };
     assert!(
         warned("Pod", "spec: {containers: [{image: 'web:${TAG}'}]}")
@@ -356,4 +358,14 @@ fn fuzz_manifests() {
             Err(problems) => assert!(problems[0].render(false).starts_with("error: ")),
         }
     });
+}
+
+#[test]
+fn fields_that_controllers_fill_in_are_left_out() {
+    let role = head("rbac.authorization.k8s.io/v1", "ClusterRole", "name: a") + "aggregationRule: {}\nrules: []\n";
+    let hooks = head("admissionregistration.k8s.io/v1", "ValidatingWebhookConfiguration", "name: a")
+        + "webhooks: [{clientConfig: {caBundle: ''}}, {clientConfig: {caBundle: QQ==}}]\n";
+    let read = read_files(&[("a.yaml", &role), ("b.yaml", &hooks)]).unwrap();
+    assert_eq!(read[0].object.get("rules"), None);
+    assert_eq!(read[1].object["webhooks"], json!([{"clientConfig": {}}, {"clientConfig": {"caBundle": "QQ=="}}]));
 }

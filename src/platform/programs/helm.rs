@@ -102,9 +102,22 @@ fn failed(command: &str, why: &io::Error, hint: &str) -> Invalid {
             .hint("install Helm 3 or 4: https://helm.sh");
     }
     let why = why.to_string();
-    // kbootstrap has no such flag.
-    let why = why.split("; ; Use --debug").next().unwrap_or_default();
-    Invalid::new(format!("`helm {command}` failed: {}", why.trim_start_matches("Error: "))).hint(hint)
+    // kbootstrap has no flag `--debug`.
+    let lines = why
+        .trim_start_matches("Error: ")
+        .split("; ")
+        .filter(|line| !line.is_empty() && !line.starts_with("Use --debug"));
+    Invalid::new(format!("`helm {command}` failed: {}", lines.map(without_value).collect::<Vec<_>>().join("; ")))
+        .hint(hint)
+}
+
+/// Helm quotes a value that breaks the YAML or the chart's schema. It may be a password.
+fn without_value(line: &str) -> String {
+    if let Some((before, _)) = line.split_once("unknown anchor") {
+        return format!("{before}a value that starts with `*` needs quotes");
+    }
+    let field = line.split_once("': '").filter(|(before, _)| before.contains("- at '"));
+    field.map_or_else(|| line.to_owned(), |(before, _)| format!("{before}': the value doesn't fit the chart's schema"))
 }
 
 fn unwritable(why: io::Error) -> Invalid {

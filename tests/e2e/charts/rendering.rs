@@ -13,8 +13,12 @@ const MAP: &str = "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n";
 
 /// Checks a chart with one template. `keys` are added to its entry, and `a,b.yaml` has the `values`.
 fn check(template: &str, keys: &str, values: &str) -> Outcome {
+    check_files(&[("templates/a.yaml", template), ("../a,b.yaml", values)], keys)
+}
+
+fn check_files(files: &[(&str, &str)], keys: &str) -> Outcome {
     let folder = tempfile::tempdir().unwrap();
-    write(&folder.path().join("web"), &[("templates/a.yaml", template), ("../a,b.yaml", values)]);
+    write(&folder.path().join("web"), files);
     fs::write(folder.path().join("kbootstrap.toml"), format!("{INVENTORY}{keys}\n")).unwrap();
     let mut check = Command::new(env!("CARGO_BIN_EXE_kbootstrap"));
     check.arg("check").current_dir(&folder).env_clear().env("HOME", folder.path()).env("PATH", asset("helm", ""));
@@ -80,4 +84,25 @@ fn unusable_values_and_empty_charts_are_refused() {
     assert_refused(with("a: ENC[x]\nsops: {mac: y}\n"), &["encrypted with SOPS"]);
     with("# nothing yet\n").success();
     assert_refused(check("{{ if false }}a{{ end }}", "", ""), &["it has no objects"]);
+}
+
+#[test]
+fn what_helm_accepts_twice_is_accepted() {
+    check(&MAP.replace("name: a", "name: a, labels: {app: a, app: b}"), "", "").success();
+    let second = "[[platform.manifests]]\nname = 'other'\nchart = 'web'\nnamespace = 'other'";
+    check_files(&[("crds/menu.yaml", include_str!("menu.yaml")), ("templates/a.yaml", MAP)], second).success();
+}
+
+#[test]
+fn errors_of_helm_show_no_values() {
+    let template = format!("{MAP}data:\n  a: {{{{ .Values.dsn }}}}\n");
+    let schema = r#"{"properties": {"dsn": {"pattern": "^[*]"}}}"#;
+    for (value, why) in [("*hunter2", "needs quotes"), ("hunter2", "'/dsn': the value doesn't fit")] {
+        let refused = check_files(
+            &[("templates/a.yaml", &template), ("values.schema.json", schema)],
+            &format!("values.dsn = '{value}'"),
+        );
+        assert!(!refused.stderr.contains("hunter2"), "{refused}");
+        assert_refused(refused, &[why]);
+    }
 }

@@ -361,7 +361,7 @@ async fn a_failed_set_stops_only_those_that_need_it() {
     let (what, rest) = failure.map(|it| (it.what.as_str(), it.stderr.join("\n"))).unwrap();
     assert_eq!(what, "db");
     assert!(
-        rest.contains("skipped: api, because it needs db\nskipped: web, because it needs api\nalso failed: logs"),
+        rest.contains("skipped: api, because it needs db (see `needs`)\nskipped: web, because it needs api (see `needs`)\nalso failed: logs"),
         "{rest}"
     );
 }

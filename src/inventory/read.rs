@@ -9,7 +9,7 @@ mod tables;
 
 use super::Places;
 use super::keys::elsewhere;
-use super::raw::Inventory;
+use super::raw::{Inventory, SERVICE_CIDR};
 use super::ssh_config::SshConfig;
 use crate::diag::Problem;
 use crate::diag::toml::{Document, Table};
@@ -46,7 +46,9 @@ pub fn inventory(document: &Document<'_>, places: &Places) -> Inventory {
     };
     if let Some(table) = root.table("coredns") {
         let domain = raw.cluster.dns_domain.as_ref().map_or("cluster.local", |domain| domain.value.as_str());
-        raw.coredns = coredns::coredns(table, domain);
+        let services =
+            raw.cluster.service_cidrs.first().map_or_else(|| SERVICE_CIDR.parse().expect("a network"), |it| it.value);
+        raw.coredns = coredns::coredns(table, domain, &services);
     }
     if let Some(table) = root.table("platform") {
         (raw.components, raw.manifests) = platform::platform(table, places);

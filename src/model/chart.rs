@@ -109,7 +109,9 @@ checked_text!(ChartName);
 impl ChartName {
     fn check(text: &str) -> Result<(), Invalid> {
         let why = || Invalid::new(format!("`{}` isn't the name of a chart", text.escape_debug()));
-        is_word(text).then_some(()).ok_or_else(|| why().hint("write only its name, such as `cilium`"))
+        is_word(text)
+            .then_some(())
+            .ok_or_else(|| why().hint("write its name without a tag or a folder, and its version in `version`"))
     }
 }
 

@@ -7,6 +7,7 @@ use std::{
 
 use serde::Serialize;
 
+use super::net::Cidr;
 use super::{
     invalid::{Invalid, checked_text},
     name::DnsName,
@@ -90,15 +91,24 @@ fn between(text: &str, least: &str, most: &str) -> Result<(), Invalid> {
 pub struct Resolver(String);
 checked_text!(Resolver);
 
+fn ip_of(text: &str) -> Option<IpAddr> {
+    text.parse().or_else(|_| text.parse::<SocketAddr>().map(|address| address.ip())).ok()
+}
+
 impl Resolver {
+    /// Whether it's the Service of CoreDNS, which kubeadm gives the tenth address of the service network.
+    pub fn is_coredns(&self, services: &Cidr) -> bool {
+        ip_of(&self.0).is_some_and(|ip| services.index_of(ip) == Some(10))
+    }
+
     fn check(text: &str) -> Result<(), Invalid> {
-        match text.parse::<IpAddr>().or_else(|_| text.parse::<SocketAddr>().map(|address| address.ip())) {
-            Ok(ip) if ip.is_loopback() || ip.is_unspecified() => {
+        match ip_of(text) {
+            Some(ip) if ip.is_loopback() || ip.is_unspecified() => {
                 Err(Invalid::new(format!("in a pod, {ip} is the pod itself"))
                     .hint("use an address that pods can reach"))
             }
-            Ok(_) => Ok(()),
-            Err(_) => Err(Invalid::new(format!("`{}` is not the IP of a DNS server", text.escape_debug()))
+            Some(_) => Ok(()),
+            None => Err(Invalid::new(format!("`{}` is not the IP of a DNS server", text.escape_debug()))
                 .hint("write it like \"10.0.0.53\", \"10.0.0.53:5353\" or \"[fd00::53]:5353\"")),
         }
     }

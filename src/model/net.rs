@@ -102,6 +102,11 @@ impl Cidr {
         self.family() == address.family() && number(address) & mask(self.family(), self.prefix) == number(self.network)
     }
 
+    /// How many addresses of this network come before this one, if it's in it.
+    pub fn index_of(&self, address: IpAddr) -> Option<u128> {
+        self.contains(address).then(|| number(address) - number(self.network))
+    }
+
     /// Whether the networks have any address in common.
     pub fn overlaps(&self, other: &Self) -> bool {
         self.contains(other.network) || other.contains(self.network)

@@ -2,6 +2,6 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ .Release.Name }}
-  namespace: {{ .Release.Namespace }}
+  namespace: {{ quote .Release.Namespace }}
 stringData:
   api-key: {{ toJson .Values.apiKey }}

@@ -161,8 +161,8 @@ fn left(what: &str, slow: &[&NodePod], blocked: &BTreeMap<String, String>) -> Ac
         1 => "a PodDisruptionBudget or a webhook blocks the eviction of 1 pod".to_owned(),
         count => format!("PodDisruptionBudgets or webhooks block the eviction of {count} pods"),
     };
-    let hint = "move these pods yourself, or pass a longer --drain-timeout, or `--on-blocked force` to delete them anyway. \
-                [drain] in the inventory can hold both";
+    let hint = "correct what blocks these pods, or move them yourself. If they only need time, pass a longer --drain-timeout. \
+                `--on-blocked force` deletes them anyway. [drain] in the inventory can hold both";
     ActionError::new(what, cause).details(details.take(MOST)).hint(hint)
 }
 

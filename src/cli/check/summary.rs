@@ -37,6 +37,7 @@ pub fn of(spec: &ClusterSpec, paint: Paint) -> String {
         let names: Vec<&str> = spec.manifests.iter().map(|set| set.name.as_str()).collect();
         lines.push(field("manifests", &names.join(", ")));
     }
+    lines.extend(spec.endpoint.virtual_ip.map(|ip| field("virtual IP", &ip.to_string())));
     if spec.endpoint.kind == EndpointKind::External {
         lines.push(field("", "the endpoint must forward to port 6443 of every control plane"));
     }

@@ -36,7 +36,7 @@ fn needs(document: &Document<'_>, raw: &Inventory) {
             before.filter_map(|(_, it)| Some(&it.name.as_ref()?.value)).chain(components).collect();
         for At { value, span } in set.needs.iter().flatten().filter(|it| !known.contains(&&it.value)) {
             let problem = Problem::at(span.clone(), format!("no component or earlier entry is called {value}"));
-            document.push(problem.hint("correct the name, or move that entry before this one"));
+            document.push(problem.hint("correct the name, turn on that component, or move that entry before this one"));
         }
     }
 }

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use crate::diag::toml::{At, Document};
 use crate::diag::{Problem, Span};
-use crate::inventory::raw::{Inventory, Node};
+use crate::inventory::raw::{Inventory, Node, SERVICE_CIDR};
 use crate::inventory::ssh_config::{Given, SshConfig};
 use crate::model::cluster::EndpointKind;
 use crate::model::cluster::NodeMask;
@@ -20,7 +20,7 @@ struct Network {
 
 pub fn check(document: &Document<'_>, raw: &Inventory) {
     let pods = networks("pod-cidr", &raw.cluster.pod_cidrs, "10.244.0.0/16");
-    let services = networks("service-cidr", &raw.cluster.service_cidrs, "10.96.0.0/12");
+    let services = networks("service-cidr", &raw.cluster.service_cidrs, SERVICE_CIDR);
     for node in &raw.nodes {
         reachable(document, node, &raw.ssh_config);
     }

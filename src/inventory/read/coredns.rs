@@ -9,12 +9,14 @@ use crate::inventory::keys::elsewhere;
 use crate::model::coredns::{CorednsSpec, Cpu, Memory, Resolver, Resources};
 use crate::model::invalid::Invalid;
 use crate::model::name::DnsName;
+use crate::model::net::Cidr;
 
 /// CoreDNS doesn't start with more servers for one zone (`max` in plugin/forward/setup.go).
 const MOST_SERVERS: usize = 15;
 
-/// `domain` is the cluster's own.
-pub fn coredns(mut table: Table<'_>, domain: &str) -> CorednsSpec {
+/// `domain` and `services` are the cluster's own.
+pub fn coredns(mut table: Table<'_>, domain: &str, services: &Cidr) -> CorednsSpec {
+    let servers = |value: &Value<'_>| servers(value, services);
     let is_own = |zone: &str| zone == domain || zone.ends_with(&format!(".{domain}"));
     let zones = table.table("stub-zones");
     for (zone, _) in zones.iter().flat_map(Table::entries).filter(|(zone, _)| is_own(zone.value)) {
@@ -72,12 +74,21 @@ fn by_name<T>(table: &Table<'_>, read: impl Fn(&Value<'_>) -> T) -> BTreeMap<Dns
     all
 }
 
-fn servers(value: &Value<'_>) -> Vec<Resolver> {
+fn servers(value: &Value<'_>, services: &Cidr) -> Vec<Resolver> {
     let all = some(value);
     if all.len() > MOST_SERVERS {
         value.refuse(&Invalid::new(format!("CoreDNS accepts at most {MOST_SERVERS} servers")).hint("remove some"));
     }
-    all.iter().filter_map(Value::parsed).map(|server| server.value).collect()
+    let server = |value: &Value<'_>| {
+        let server: Resolver = value.parsed()?.value;
+        if server.is_coredns(services) {
+            value.refuse(
+                &Invalid::new(format!("{server} is CoreDNS itself")).hint("use a DNS server outside of the cluster"),
+            );
+        }
+        Some(server)
+    };
+    all.iter().filter_map(server).collect()
 }
 
 /// One value, or a list that isn't empty.
@@ -86,4 +97,23 @@ fn some<'d>(value: &Value<'d>) -> Vec<Value<'d>> {
         value.refuse(&Invalid::new("it needs at least one address").hint("add one, or remove this name"));
     }
     value.one_or_more()
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::inventory::{Places, parse};
+
+    #[test]
+    fn coredns_does_not_forward_to_itself() {
+        let is_valid = |cluster: &str, coredns: &str| {
+            let node = "[[node]]\nname = 'a'\naddress = '10.0.0.1'\nrole = 'control-plane'";
+            let text =
+                format!("[cluster]\nname = 'a'\nkubernetes = '1.31.13'\n{cluster}\n[coredns]\n{coredns}\n{node}");
+            parse("x.toml", &text, &Places::default()).is_ok()
+        };
+        assert!(!is_valid("", "forwarders = ['10.96.0.10']"));
+        assert!(is_valid("", "stub-zones.consul = '10.96.0.53'"));
+        assert!(is_valid("service-cidr = '10.32.0.0/16'", "forwarders = ['10.96.0.10']"));
+        assert!(!is_valid("service-cidr = '10.32.0.0/16'", "stub-zones.a = '10.32.0.10:53'"));
+    }
 }

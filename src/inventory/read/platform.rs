@@ -64,7 +64,7 @@ fn origin(table: &mut Table<'_>, given: &Value<'_>, places: &Places) -> Option<O
             return None;
         }
         (None, _) => {
-            let hint = "remove it. For a chart from a repository, set `repository`, too";
+            let hint = "remove it, or set `repository`, too. Helm's `a/b` is `repository = \"@a\"` and `chart = \"b\"`";
             refuse(table, &["version"], "a chart on this machine has only one version", hint);
             return paths(given, places).pop().map(Origin::Local);
         }

@@ -111,7 +111,9 @@ impl Machines<'_> {
             ops: vec![reboot::reboot(context, &boot.id, when, self.reboot_timeout)],
             disrupts: Some(format!("the machine {verb}{api}")),
         };
-        item(&self.roll.id("machine"), "the machine has rebooted", Verdict::Change(change))
+        let title =
+            if when == When::Always { "the machine has rebooted" } else { "the machine needs no further reboot" };
+        item(&self.roll.id("machine"), title, Verdict::Change(change))
     }
 
     fn node_check(&self, refusal: Option<Refusal>) -> Item {

@@ -22,6 +22,7 @@ use super::{away::Away, checked, item, runs};
 use crate::{
     model::{
         cluster::ClusterSpec,
+        drain::OnBlocked,
         live::Live,
         name::NodeName,
         node::NodeSpec,
@@ -72,7 +73,11 @@ impl<'a> Roll<'a> {
         let policy = self.terms.drain;
         let drain = ClusterOp::Drain { node: node.clone(), returns: true, policy };
         let drain = op::cluster("node.drain", format!("drain {node}"), drain, policy.timeout.seconds());
-        let disrupts = Some("its pods are evicted, and it is out of service for a minute or two".to_owned());
+        let forced = match policy.on_blocked {
+            OnBlocked::Force => format!(" or deleted after {}", policy.timeout),
+            OnBlocked::Abort => String::new(),
+        };
+        let disrupts = Some(format!("its pods are evicted{forced}, and it is out of service for a minute or two"));
         let change = Change { diff: vec![], ops: vec![cordon(node), drain.needs_turn()], disrupts };
         item(&self.id("drain"), "its pods run elsewhere", Verdict::Change(change))
     }

@@ -94,7 +94,7 @@ fn restart(context: &Context<'_>) -> Op {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::step::testing::{programs, sh_with};
+    use crate::step::testing::{in_no_time, programs, sh_with};
 
     /// The machine went down while the API server had no certificate.
     #[test]
@@ -110,5 +110,19 @@ mod tests {
         let script = script.replace("/etc/", &format!("{root}/etc/")).replace("/var/lib/", &format!("{root}/var/lib/"));
         sh_with(&script, &[("KB_IN", root), ("PATH", &path)]).unwrap();
         assert!(certificate.exists());
+    }
+
+    /// etcd has restarted lately, and the only API server hangs without it.
+    #[test]
+    fn a_hanging_api_server_does_not_keep_kubelet_from_starting_etcd() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path().to_str().unwrap();
+        let crictl = r#"cd "$KB_IN"; case $1 in ps) cat "$(echo "$4" | tr -d '^$')" ;; stop) : > "${4%-old}" ;; esac"#;
+        let systemctl = r#"cd "$KB_IN"; [ -s kube-apiserver ] || echo etcd-new > etcd"#;
+        let path = programs(folder.path(), &[("crictl", crictl), ("systemctl", systemctl)]);
+        let (functions, _) = include_str!("renew/restart.sh").split_once("# kb_check_port").unwrap();
+        let running = r#"for name in etcd kube-apiserver; do echo "$name-old" > "$KB_IN/$name"; done"#;
+        let script = shell::with_library(&format!("{running}\n{functions}\nkb_restart etcd true"));
+        sh_with(&in_no_time(folder.path(), &script), &[("KB_IN", root), ("PATH", &path)]).unwrap();
     }
 }

@@ -12,8 +12,12 @@ kb_restart() {
   if ! kb_until 20 1 kb_restarted; then
     # kubelet delays the restart of containers that have stopped several times lately, in the end by minutes. A kubelet
     # that has just started doesn't.
+    if [ "$kb_name" = etcd ]; then
+      # An API server without etcd lets each request time out, and kubelet would make several before it starts etcd.
+      for kb_server in $(kb_container kube-apiserver); do crictl stop -t 2 "$kb_server" > /dev/null || :; done
+    fi
     systemctl restart kubelet.service
-    kb_until 120 1 kb_restarted || {
+    kb_until 180 1 kb_restarted || {
       echo "$kb_name is not healthy with its new certificates" >&2
       crictl logs --tail 10 "$(crictl ps -a -q --name "^$kb_name$" | head -n 1)" >&2 || :
       exit 1

@@ -36,9 +36,6 @@ use crate::model::release::Release;
 use crate::model::s3::{S3Endpoint, S3Prefix, S3Word};
 use crate::model::timeout::Timeout;
 
-/// The default of `service-cidr`.
-pub const SERVICE_CIDR: &str = "10.96.0.0/12";
-
 /// A whole inventory.
 #[derive(Debug, Default)]
 pub struct Inventory {

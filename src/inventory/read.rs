@@ -9,10 +9,11 @@ mod tables;
 
 use super::Places;
 use super::keys::elsewhere;
-use super::raw::{Inventory, SERVICE_CIDR};
+use super::raw::Inventory;
 use super::ssh_config::SshConfig;
 use crate::diag::Problem;
 use crate::diag::toml::{Document, Table};
+use crate::model::cluster::SERVICE_CIDR;
 
 /// Reads all keys.
 pub fn inventory(document: &Document<'_>, places: &Places) -> Inventory {

@@ -33,6 +33,8 @@ pub use super::runtime::{RuntimeKind, RuntimeSpec};
 
 /// The port of every API server on its own machine.
 pub const API_SERVER_PORT: u16 = 6443;
+/// The default of `service-cidr`.
+pub const SERVICE_CIDR: &str = "10.96.0.0/12";
 /// The port of every kubelet.
 pub const KUBELET_PORT: u16 = 10250;
 
@@ -149,7 +151,7 @@ impl ClusterSpec {
             name,
             release,
             pod_cidrs: cidr("10.244.0.0/16"),
-            service_cidrs: cidr("10.96.0.0/12"),
+            service_cidrs: cidr(SERVICE_CIDR),
             node_mask: NodeMask::default(),
             dns_domain: DnsName::new("cluster.local").expect("a default name"),
             extra_sans: Vec::new(),

@@ -4,10 +4,10 @@ use std::net::IpAddr;
 
 use crate::diag::toml::{At, Document};
 use crate::diag::{Problem, Span};
-use crate::inventory::raw::{Inventory, Node, SERVICE_CIDR};
+use crate::inventory::raw::{Inventory, Node};
 use crate::inventory::ssh_config::{Given, SshConfig};
 use crate::model::cluster::EndpointKind;
-use crate::model::cluster::NodeMask;
+use crate::model::cluster::{NodeMask, SERVICE_CIDR};
 use crate::model::component::Component;
 use crate::model::net::{Cidr, Families, Family, HasFamily};
 

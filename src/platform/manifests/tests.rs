@@ -14,7 +14,7 @@ impl Programs for Fake {
     }
 
     fn helm(&self, _: &Rendering<'_>) -> Result<String, Invalid> {
-        unreachable!("tests/it/charts.rs runs the real Helm")
+        unreachable!("tests/e2e/charts/rendering.rs runs the real Helm")
     }
 }
 

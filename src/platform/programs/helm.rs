@@ -1,7 +1,8 @@
 //! Renders a chart with Helm 3 or 4. Helm never connects to the cluster.
 
-use std::fs;
+use std::fs::{self, Permissions};
 use std::io::{self, ErrorKind};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{self, Path, PathBuf};
 use std::process::Command;
 
@@ -22,18 +23,17 @@ pub fn render(rendering: &Rendering<'_>) -> Result<String, Invalid> {
     helm.args(["--namespace", namespace.as_str(), "--kube-version", &kubernetes.tag()]);
     helm.args(["--include-crds", "--skip-tests"]).args(apis.iter().map(|api| format!("--api-versions={api}")));
     // Helm gets copies: it would split a path at its commas, and values may be secrets, which don't belong in arguments.
-    let copies = tempfile::Builder::new().prefix("kbootstrap-").tempdir().map_err(unwritable)?;
-    owner_only(copies.path()).map_err(unwritable)?;
+    let copies = tempfile::Builder::new()
+        .prefix("kbootstrap-")
+        .permissions(Permissions::from_mode(0o700))
+        .tempdir()
+        .map_err(unwritable)?;
     for (index, values) in chart.values.iter().enumerate() {
         let name = format!("values-{}.yaml", index + 1);
         fs::write(copies.path().join(&name), text(values)?).map_err(unwritable)?;
         helm.args(["--values", &name]);
     }
     output(helm.current_dir(copies.path())).map_err(|why| failed("template", &why, "correct the chart or its `values`"))
-}
-
-fn owner_only(folder: &Path) -> io::Result<()> {
-    fs::set_permissions(folder, std::os::unix::fs::PermissionsExt::from_mode(0o700))
 }
 
 /// Helm would look for a missing path in the user's repositories.

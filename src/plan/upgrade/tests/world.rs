@@ -14,15 +14,9 @@ pub struct World {
 
 impl World {
     pub fn new(target: &str) -> Self {
-        let node = |name: &str, ip: &str, role| NodeSpec::new(name.parse().unwrap(), ip.parse().unwrap(), role);
-        let nodes = vec![
-            node("cp1", "10.0.0.11", Role::ControlPlane),
-            node("cp2", "10.0.0.12", Role::ControlPlane),
-            node("cp3", "10.0.0.13", Role::ControlPlane),
-            node("w1", "10.0.0.21", Role::Worker),
-            node("w2", "10.0.0.22", Role::Worker),
-            node("w3", "10.0.0.23", Role::Worker),
-        ];
+        let worker = |name: &str, ip: &str| NodeSpec::new(name.parse().unwrap(), ip.parse().unwrap(), Role::Worker);
+        let mut nodes = crate::step::testing::spec().nodes;
+        nodes.extend([worker("w2", "10.0.0.22"), worker("w3", "10.0.0.23")]);
         let release = Release::of(target.parse().unwrap()).unwrap();
         let spec = ClusterSpec::new(ClusterName::new("lab").unwrap(), release, nodes);
         let mut world = Self {

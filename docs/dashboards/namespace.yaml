@@ -1,0 +1,7 @@
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: grafana
+  labels:
+    # Prometheus admits the pods of namespaces with this label.
+    kbootstrap/reads-metrics: "true"

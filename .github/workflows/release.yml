@@ -35,6 +35,8 @@ jobs:
           echo TARGET_CC=musl-gcc >> "$GITHUB_ENV"
       - run: |
           rustup target add "$TARGET"
+          # Alerts link to the docs.
+          export KBOOTSTRAP_DOCS="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/docs"
           cargo build --release --locked --target "$TARGET"
           "target/$TARGET/release/kbootstrap" version
           "target/$TARGET/release/kbootstrap" man man

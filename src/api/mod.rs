@@ -18,6 +18,7 @@ mod node_volumes;
 pub mod ops;
 pub(crate) mod partial;
 pub(crate) mod prune;
+mod replicas;
 pub(crate) mod rolling;
 pub(crate) mod rotation;
 mod user_certificate;
@@ -34,6 +35,7 @@ pub use kubeconfig::{MergeError, Merged, Way, admin, is_kubeconfig_of, kubeconfi
 pub use link::{Link, Route};
 pub use node_pods::{all_node_pods, node_pods};
 pub use node_volumes::node_volumes;
+pub use replicas::replicas;
 pub use rolling::rolling;
 pub use rotation::trusting;
 pub use user_certificate::user_certificate;

@@ -7,7 +7,7 @@ use std::{collections::BTreeMap, path::PathBuf};
 
 use clap::Args;
 
-use super::{Format, Machines, Output, open, reach};
+use super::{Format, Machines, Output, prepare, reach};
 use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
@@ -34,7 +34,7 @@ pub struct Audit {
 impl Audit {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
         let spec = self.machines.inventory.spec()?;
-        let password = open::sudo_password(&spec, &self.machines.inventory)?;
+        let password = prepare::sudo_password(&spec, &self.machines.inventory)?;
         let reads = compare::reads();
         let targets = spec.nodes.iter().map(|node| Target {
             name: node.name.clone(),

@@ -14,8 +14,8 @@ use crate::facts::openpgp::PublicKey;
 use crate::inventory::{self, Count, Refusal};
 use crate::model::cluster::{ClusterSpec, RuntimeKind};
 use crate::model::manifest::Entry;
-use crate::platform::manifests;
 use crate::platform::programs::{Installed, needs_download};
+use crate::platform::{components, manifests};
 use crate::ui::json::check::Document;
 
 /// Check an inventory offline
@@ -48,7 +48,8 @@ impl Check {
                 let is_here =
                     |it: &&Entry| it.source.paths().iter().all(|path| path.exists()) && !needs_download(&it.source);
                 let here: Vec<Entry> = spec.manifests.iter().filter(is_here).cloned().collect();
-                let sets = manifests::read(&spec.components, &here, spec.release.kubernetes, &Installed);
+                let own: Vec<_> = spec.components.iter().map(|it| components::render(it, Some(&spec))).collect();
+                let sets = manifests::read(&own, &here, spec.release.kubernetes, &Installed);
                 sets.map(|sets| ([warnings(&spec), manifests::warnings(&sets)].concat(), spec))
             }
             Err(Refusal::Invalid(problems)) => Err(vec![*problems]),
@@ -79,13 +80,16 @@ fn warnings(spec: &ClusterSpec) -> Vec<String> {
     let images = spec.images.ca.iter().chain(&spec.images.credentials);
     let cas = spec.ca_files().map(|(_, ca)| &ca.path);
     let downloads = spec.repository.key_file.iter().map(|file| &file.path).chain(spec.runtime.cri_dockerd_file());
-    let files: BTreeSet<&PathBuf> = keys.chain(others).chain(images).chain(cas).chain(downloads).collect();
+    let secrets = spec.components.iter().flat_map(|it| &it.secrets).map(|file| &file.path);
+    let files: BTreeSet<&PathBuf> =
+        keys.chain(others).chain(secrets).chain(images).chain(cas).chain(downloads).collect();
     let missing = files.into_iter().filter(|path| !path.exists());
     let missing = missing.map(|path| format!("{} not found on this machine", path.display()));
     let charts = spec.manifests.iter().filter(|set| needs_download(&set.source));
     let missing = missing
         .chain(charts.map(|set| format!("the chart of {} isn't checked until `plan` has downloaded it", set.name)));
-    spec.release.notice().into_iter().chain(missing).chain(wrong_key(spec)).chain(wrong_cri_dockerd(spec)).collect()
+    let wrong = wrong_key(spec).into_iter().chain(wrong_cri_dockerd(spec)).chain(components::wrong_files(spec));
+    spec.release.notice().into_iter().chain(missing).chain(wrong).collect()
 }
 
 fn wrong_key(spec: &ClusterSpec) -> Option<String> {

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use super::{Machines, open, reach};
+use super::{Machines, prepare, reach};
 use crate::{
     api::{self, AdminConf, Answer, Link, Route, Sight},
     engine::{Failure, ca},
@@ -39,7 +39,7 @@ pub struct ControlPlanes {
 /// How to observe the control planes of an inventory, as often as needed.
 pub struct Access {
     pub spec: ClusterSpec,
-    connector: Arc<dyn Connector>,
+    pub connector: Arc<dyn Connector>,
     accept_new_host_keys: bool,
     sudo_password: Option<Secret<String>>,
 }
@@ -51,11 +51,11 @@ impl Access {
     /// The inventory has problems, or there is no password.
     pub fn new(machines: &Machines, connector: Arc<dyn Connector>) -> Result<Self, Failure> {
         let spec = machines.inventory.spec()?;
-        let sudo_password = open::sudo_password(&spec, &machines.inventory)?;
+        let sudo_password = prepare::sudo_password(&spec, &machines.inventory)?;
         Ok(Self { spec, connector, accept_new_host_keys: machines.accept_new_host_keys, sudo_password })
     }
 
-    fn target(&self, node: &NodeSpec) -> SshTarget {
+    pub fn target(&self, node: &NodeSpec) -> SshTarget {
         reach::target(node, self.accept_new_host_keys, self.sudo_password.as_ref())
     }
 

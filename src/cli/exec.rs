@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use clap::{Args, ValueHint};
 use tokio::task::JoinSet;
 
-use super::{Format, Inventory, Output, open, reach};
+use super::{Format, Inventory, Output, prepare, reach};
 use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
@@ -55,13 +55,13 @@ impl Exec {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
         let spec = self.inventory.spec().map_err(|why| self.node_as_inventory().unwrap_or(why))?;
         self.inventory.for_changes()?;
-        let mut nodes = open::nodes(&spec, &self.on, &self.inventory)?;
+        let mut nodes = prepare::nodes(&spec, &self.on, &self.inventory)?;
         nodes.retain(|node| if node.is_control_plane() { !self.workers } else { !self.control_planes });
         if nodes.is_empty() {
             let error = Error::new("run the command").cause("the inventory has no workers");
             return Err(error.hint("leave out --workers").exit(ExitStatus::Usage).into());
         }
-        let password = open::sudo_password(&spec, &self.inventory)?;
+        let password = prepare::sudo_password(&spec, &self.inventory)?;
         let connector = reach::connector();
         let script = Script::new(shell::wrap(&self.text()));
         let start = |(at, node): (usize, &&NodeSpec)| {

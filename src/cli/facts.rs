@@ -1,6 +1,6 @@
 //! `kbootstrap facts`: what kbootstrap observes on the nodes.
 
-use super::{Format, Inventory, Output, open, reach};
+use super::{Format, Inventory, Output, prepare, reach};
 use crate::{
     engine::Failure,
     error::ExitStatus,
@@ -35,8 +35,8 @@ impl Facts {
     /// The inventory can't be used, or has no such node.
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
         let spec = self.inventory.spec()?;
-        let nodes = open::nodes(&spec, &self.node, &self.inventory)?;
-        let password = open::sudo_password(&spec, &self.inventory)?;
+        let nodes = prepare::nodes(&spec, &self.node, &self.inventory)?;
+        let password = prepare::sudo_password(&spec, &self.inventory)?;
         let target = |node: &&NodeSpec| Target {
             name: node.name.clone(),
             ssh: reach::target(node, self.accept_new_host_keys, password.as_ref()),

@@ -6,7 +6,7 @@ use clap::Command;
 const GROUPS: [(&str, &[&str]); 5] = [
     ("Create a cluster", &["init", "check", "preflight", "plan", "up", "kubeconfig"]),
     ("Maintain it", &["node", "upgrade", "patch", "reboot", "backup", "restore", "etcd", "certs", "secrets", "reset"]),
-    ("Inspect it", &["status", "facts", "audit", "ssh", "exec", "runs", "report"]),
+    ("Inspect it", &["status", "open", "logs", "facts", "audit", "ssh", "exec", "runs", "report"]),
     ("Extend it", &["platform", "playbook"]),
     ("Other commands", &["completions", "man", "version"]),
 ];

@@ -15,7 +15,7 @@ use clap::{ArgAction, Args};
 use super::{
     Format, Output, check,
     inventory::{NAME as INVENTORY, name_in_messages},
-    open, reach,
+    prepare, reach,
 };
 use crate::{
     engine::Failure,
@@ -196,7 +196,7 @@ impl Init {
         let places = Places { folder: self.inventory.parent().map(Path::to_path_buf).unwrap_or_default(), home };
         let spec = inventory::parse(&name, &self.text(new), &places);
         let spec = spec.map_err(|problems| Failure::Problems(vec![problems]))?;
-        let password = open::sudo_password(&spec, &self.inventory)?;
+        let password = prepare::sudo_password(&spec, &self.inventory)?;
         let cloud = Read::File { path: propose::CLOUD_INIT.to_owned(), content: ContentRead::Always };
         let target = |node: &NodeSpec| Target {
             name: node.name.clone(),

@@ -2,7 +2,7 @@
 
 use clap::{Args, ValueHint};
 
-use super::{Machines, Output, changing::Changing, drain::RollOptions, inventory::InventoryOption, open};
+use super::{Machines, Output, changing::Changing, drain::RollOptions, inventory::InventoryOption, prepare};
 use crate::{
     engine::{
         Failure,
@@ -93,9 +93,9 @@ impl Options {
         }
         let spec = machines.inventory.spec()?;
         let nodes =
-            open::nodes(&spec, &self.nodes, &machines.inventory)?.iter().map(|node| node.name.clone()).collect();
+            prepare::nodes(&spec, &self.nodes, &machines.inventory)?.iter().map(|node| node.name.clone()).collect();
         let maintain = Maintain { task, nodes, terms: self.roll.terms(&spec), reboot_timeout: self.reboot_timeout };
-        let desired = open::means(&spec, &machines)?.desired(spec);
+        let desired = prepare::means(&spec, &machines)?.desired(spec);
         maintain.run(&self.changing.session(&machines, output), desired).await
     }
 }

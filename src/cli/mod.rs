@@ -17,6 +17,7 @@ mod hints;
 mod init;
 mod inventory;
 mod kubeconfig;
+mod logs;
 mod maintain;
 mod man;
 mod node;
@@ -27,12 +28,14 @@ mod plan;
 mod platform;
 mod playbook;
 mod preflight;
+mod prepare;
 mod reach;
 mod report;
 mod reset;
 mod restore;
 mod runs;
 mod secrets;
+mod servers;
 mod ssh;
 mod status;
 mod terminal;
@@ -115,6 +118,12 @@ pub struct Machines {
     pub accept_new_host_keys: bool,
 }
 
+impl From<inventory::InventoryOption> for Machines {
+    fn from(option: inventory::InventoryOption) -> Self {
+        Self { inventory: option.into(), playbook: None, skip_check: Vec::new(), accept_new_host_keys: false }
+    }
+}
+
 /// All commands, one file each. The hidden aliases are what users of similar tools type.
 #[derive(Debug, Subcommand)]
 pub enum Command {
@@ -132,6 +141,8 @@ pub enum Command {
     Patch(maintain::Patch),
     Reboot(maintain::Reboot),
     Status(status::Status),
+    Open(open::Open),
+    Logs(logs::Logs),
     Audit(audit::Audit),
     Ssh(ssh::Ssh),
     Exec(exec::Exec),
@@ -167,6 +178,8 @@ impl Command {
             Self::Patch(patch) => talking(patch.run(output)),
             Self::Reboot(reboot) => talking(reboot.run(output)),
             Self::Status(status) => talking(status.run(output)),
+            Self::Open(open) => talking(open.run(output)),
+            Self::Logs(logs) => talking(logs.run(output)),
             Self::Audit(audit) => talking(audit.run(output)),
             Self::Ssh(ssh) => ssh.run(),
             Self::Exec(exec) => talking(exec.run(output)),

@@ -10,7 +10,7 @@ use std::{
 
 use clap::Args;
 
-use super::{Format, Machines, Output, open};
+use super::{Format, Machines, Output, prepare};
 use crate::{
     engine::{Failure, workflows::up},
     error::{Error, ExitStatus},
@@ -42,7 +42,7 @@ pub struct Plan {
 
 impl Plan {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
-        let desired = open::desired_with_manifests(&self.machines)?;
+        let desired = prepare::desired_with_manifests(&self.machines)?;
         let plan = up::preview(&desired, &self.machines.inventory).await;
         match output.format() {
             Format::Human => output.result(&ui::plan_tree(&plan, output.paint(), ui::Detail::All))?,

@@ -75,8 +75,8 @@ impl Playbook {
 impl Show {
     fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
         if self.source {
-            for (_, text) in playbook::FILES {
-                output.result(text)?;
+            for (_, text) in playbook::files() {
+                output.result(&text)?;
             }
             return Ok(ExitStatus::Done);
         }

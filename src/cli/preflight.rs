@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use super::{Format, Machines, Output, open};
+use super::{Format, Machines, Output, prepare};
 use crate::{engine::Failure, error::ExitStatus, ui};
 
 /// Check whether the machines are ready for `up`
@@ -18,7 +18,7 @@ pub struct Preflight {
 
 impl Preflight {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
-        let plan = open::desired(&self.machines)?.preflight().await;
+        let plan = prepare::desired(&self.machines)?.preflight().await;
         match output.format() {
             Format::Human => {
                 output.result(&ui::preflight(&plan, output.paint()))?;

@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use super::{Machines, Output, changing::Changing, open};
+use super::{Machines, Output, changing::Changing, prepare};
 use crate::{
     engine::{Failure, workflows::reset},
     error::ExitStatus,
@@ -45,7 +45,7 @@ impl Reset {
         let mut spec = self.machines.inventory.spec()?;
         // Only API servers need their CA files, which may be gone.
         (spec.oidc, spec.authorization) = (None, None);
-        let desired = open::means(&spec, &self.machines)?.desired(spec);
+        let desired = prepare::means(&spec, &self.machines)?.desired(spec);
         let session = Changing { plan: self.plan, yes: false, wait: self.wait }.session(&self.machines, output);
         reset::Reset { confirmed: self.yes_delete.clone(), purge: self.purge }.run(&session, desired).await
     }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use super::{Machines, Output, changing::Changing, open};
+use super::{Machines, Output, changing::Changing, prepare};
 use crate::{
     backup,
     engine::{
@@ -87,7 +87,7 @@ impl Restore {
             confirmed: self.yes_restore.as_ref(),
         };
         let checked = restore.check(&session, &spec)?;
-        let desired = open::means(&spec, &self.machines)?.desired(spec);
+        let desired = prepare::means(&spec, &self.machines)?.desired(spec);
         checked.run(&session, desired).await
     }
 }

@@ -13,7 +13,7 @@ use std::{
 use clap::{Args, ValueHint};
 use tempfile::NamedTempFile;
 
-use super::{Inventory, inventory::InventoryOption, open, reach, runs};
+use super::{Inventory, inventory::InventoryOption, prepare, reach, runs};
 use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
@@ -54,7 +54,7 @@ impl Ssh {
         let inventory = Inventory::from(self.inventory.clone());
         let spec = inventory.spec()?;
         inventory.for_changes()?;
-        let node = open::nodes(&spec, slice::from_ref(&self.node), &inventory)?[0];
+        let node = prepare::nodes(&spec, slice::from_ref(&self.node), &inventory)?[0];
         let mut target = reach::target(node, false, None);
         if !target.host_keys.is_empty() {
             let pinned = pin(&target).map_err(|why| Error::new("write the node's host key to a file").cause(why))?;

@@ -1,5 +1,6 @@
 //! `kbootstrap status`: the current health of the cluster.
 
+mod alerts;
 mod reboots;
 
 use std::{
@@ -41,7 +42,8 @@ use crate::{
 /// Show the health of the cluster, its nodes and etcd
 ///
 /// The exit status is 0 if the cluster is healthy, 4 if it runs but nodes are missing or not ready, or a control plane
-/// can't be reached, and 1 otherwise. It also warns of nodes that need a reboot. With --watch, it logs in only to etcd's members.
+/// can't be reached, and 1 otherwise. It also warns of nodes that need a reboot. With the component `monitoring`, it lists
+/// firing alerts, which don't change the exit status. With --watch, it logs in only to etcd's members and Alertmanager's node.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: kbootstrap status --test")]
 pub struct Status {
@@ -161,6 +163,7 @@ async fn look(access: &Access) -> (ControlPlanes, Cluster, Shown) {
         }
         shown.conditions.push(Condition { name: "backups", holds: holds && errors.is_empty(), detail });
     }
+    alerts::add(&mut shown, access, &seen).await;
     (seen, cluster, shown)
 }
 
@@ -243,6 +246,7 @@ fn shown(seen: &ControlPlanes, cluster: &Cluster) -> Shown {
         version: (!live.version.is_empty()).then(|| live.version.clone()),
         nodes,
         conditions: all,
+        alerts: None,
         warnings: [expiry::notices(&settled, &seen.observations), live.faults.notices()].concat(),
     }
 }

@@ -4,7 +4,7 @@ mod ready;
 
 use clap::Args;
 
-use super::{Machines, Output, changing::Changing, open};
+use super::{Machines, Output, changing::Changing, prepare};
 use crate::{
     engine::{Failure, Session, workflows::up},
     error::ExitStatus,
@@ -35,7 +35,7 @@ pub struct Up {
 
 impl Up {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
-        let mut desired = open::desired_with_manifests(&self.machines)?;
+        let mut desired = prepare::desired_with_manifests(&self.machines)?;
         desired.spec.prune = self.prune;
         let session = Session { expect: self.expect.as_deref(), ..self.changing.session(&self.machines, output) };
         let (status, completed) = up::run(&session, &desired).await?;

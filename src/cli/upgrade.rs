@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use super::{Machines, Output, changing::Changing, drain::RollOptions, open};
+use super::{Machines, Output, changing::Changing, drain::RollOptions, prepare};
 use crate::{
     engine::{Failure, Session, workflows::upgrade},
     error::ExitStatus,
@@ -40,7 +40,7 @@ pub struct Upgrade {
 impl Upgrade {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
         let spec = self.machines.inventory.spec()?;
-        let means = open::means(&spec, &self.machines)?;
+        let means = prepare::means(&spec, &self.machines)?;
         let session = Session { expect: self.expect.as_deref(), ..self.changing.session(&self.machines, output) };
         let terms = self.roll.terms(&spec);
         upgrade::Upgrade { to: self.to.clone(), terms }.run(&session, &means, &spec).await

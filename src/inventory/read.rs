@@ -7,6 +7,8 @@ mod runtime;
 mod ssh;
 mod tables;
 
+pub use ssh::paths;
+
 use super::Places;
 use super::keys::elsewhere;
 use super::raw::Inventory;

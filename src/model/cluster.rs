@@ -189,6 +189,11 @@ impl ClusterSpec {
         self.extra_sans.iter().map(ToString::to_string).chain(self.endpoint.virtual_ip.map(|ip| ip.to_string()))
     }
 
+    /// Whether the inventory has this component of the platform.
+    pub fn has_component(&self, name: &str) -> bool {
+        self.components.iter().any(|component| component.name.as_str() == name)
+    }
+
     /// The Kubernetes version.
     pub fn kubernetes(&self) -> KubeVersion {
         self.release.kubernetes

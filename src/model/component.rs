@@ -1,8 +1,11 @@
 //! Components of the platform: sets of manifests that kbootstrap has itself.
 
-use std::fmt;
+pub mod files;
+
+use std::{collections::BTreeMap, fmt, path::PathBuf};
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::hex::Hex;
 use super::invalid::Invalid;
@@ -11,20 +14,46 @@ use super::net::AddressRange;
 use super::release::Minor;
 use super::version::KubeVersion;
 
+/// The components that commands and steps depend on.
+pub const MONITORING: &str = "monitoring";
+pub const LOGS: &str = "logs";
+
 /// A component with the settings of the inventory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Component {
     pub name: SetName,
     pub version: String,
     pub kubernetes: Support,
-    /// Its manifests: names of files, and their YAML.
-    pub files: Vec<(String, String)>,
+    /// All settings by their keys. One that isn't set is null, and one that names a file is `true`.
+    pub settings: BTreeMap<String, Value>,
+    /// The settings that name files.
+    pub secrets: Vec<SecretFile>,
+    /// Components and entries that are applied before it, and must not have failed.
+    pub needs: Vec<SetName>,
     /// More manifests, which the component's project publishes.
     pub downloads: Vec<Download>,
     /// TCP and UDP ports that its pods need on the addresses of all nodes.
     pub ports: Vec<u16>,
     /// IPs that it gives to Services.
     pub addresses: Vec<AddressRange>,
+}
+
+/// A file on the operator's machine. Its content goes into the component's Secret, and nowhere else.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct SecretFile {
+    /// The setting, and the key in the Secret.
+    pub key: String,
+    pub path: PathBuf,
+    pub content: Content,
+}
+
+/// What a [`SecretFile`] must contain.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub enum Content {
+    Line,
+    Word,
+    Url,
+    Certificates,
 }
 
 /// A published file.
@@ -87,7 +116,9 @@ mod tests {
             name: "certificates".parse().unwrap(),
             version: "1.2.3".into(),
             kubernetes: Support { from: "1.31".parse().unwrap(), to: to.map(|to| to.parse().unwrap()) },
-            files: Vec::new(),
+            settings: BTreeMap::new(),
+            secrets: Vec::new(),
+            needs: Vec::new(),
             downloads: Vec::new(),
             ports: Vec::new(),
             addresses: Vec::new(),

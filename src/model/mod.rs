@@ -47,6 +47,7 @@ pub mod rotation;
 pub mod runtime;
 pub mod s3;
 pub mod secret;
+pub mod server;
 pub mod ssh;
 pub mod step;
 pub mod subset;

@@ -2,6 +2,7 @@
 
 use crate::{
     model::{
+        component::MONITORING,
         op::{ClusterOp, NodeTaint},
         plan::Verdict,
     },
@@ -11,6 +12,8 @@ use crate::{
 
 const REOPENED: &str = "~ uncordon: an interrupted run left it cordoned";
 const ZONE: &str = "topology.kubernetes.io/zone";
+/// Prometheus finds the etcd member of a worker by this label.
+const WITNESS: &str = "kbootstrap/etcd-witness";
 /// kubeadm sets this label on control planes. Load balancers, such as MetalLB, don't use nodes that have it.
 const UNBALANCED: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
 
@@ -92,7 +95,9 @@ pub fn judge(context: &Context<'_>) -> Verdict {
 fn wanted_labels(context: &Context<'_>) -> Vec<(String, String)> {
     let labels = context.node.labels.iter().map(|(key, value)| (key.to_string(), value.to_string()));
     let zone = context.node.zone.iter().map(|zone| (ZONE.to_owned(), zone.to_string()));
-    labels.chain(zone).collect()
+    let is_watched =
+        context.spec.witness.as_ref() == Some(&context.node.name) && context.spec.has_component(MONITORING);
+    labels.chain(zone).chain(is_watched.then(|| (WITNESS.to_owned(), "true".to_owned()))).collect()
 }
 
 fn show(taint: &NodeTaint) -> String {

@@ -25,6 +25,7 @@ mod kubelet;
 pub mod kubelet_certificate;
 mod labels;
 pub mod leave;
+pub mod metrics;
 mod mirrors;
 pub mod patch;
 mod pki;

@@ -7,6 +7,7 @@ use crate::{
         node::NodeSpec,
         step::{Content, LateFile, Package, Repository},
     },
+    node::metrics,
     playbook::Name,
     render,
 };
@@ -25,6 +26,7 @@ pub fn text(name: Name, spec: &ClusterSpec, node: &NodeSpec) -> Content {
         Name::EndpointUnit => render::endpoint::unit(),
         Name::FirewallScript => render::firewall::script(spec, node, &[]),
         Name::FirewallUnit => render::firewall::unit(),
+        Name::MetricsScript => metrics::script(),
         Name::NeedrestartConfig => render::packages::needrestart(),
         other => unreachable!("`{}` is not of shape {}", other.as_str(), "text"),
     })
@@ -79,10 +81,7 @@ pub fn repository(name: Name, spec: &ClusterSpec) -> Repository {
 
 pub fn images(name: Name, spec: &ClusterSpec, node: &NodeSpec) -> Vec<String> {
     let images = match name {
-        Name::AddonImages => match spec.network.kube_proxy {
-            true => spec.release.addon_images(&spec.image_repository),
-            false => vec![spec.release.coredns_image(&spec.image_repository)],
-        },
+        Name::AddonImages => render::images::addons(spec),
         Name::Images => render::images::of(spec, node),
         Name::NetworkImages => render::network::images(spec),
         other => unreachable!("`{}` is not of shape {}", other.as_str(), "images"),

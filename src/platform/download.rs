@@ -7,24 +7,15 @@ use sha2::{Digest, Sha256};
 use super::cache;
 use crate::{
     error::Error,
-    model::{
-        component::{Component, Download},
-        hex::Hex,
-    },
+    model::{component::Download, hex::Hex},
 };
 
-/// Adds the published manifests of these components to their own.
+/// The published manifests, as they are applied.
 ///
 /// # Errors
-/// A file can't be downloaded, or it has changed.
-pub fn complete(components: &mut [Component]) -> Result<(), Error> {
-    for Component { downloads, files, .. } in components {
-        for download in downloads.iter() {
-            let yaml = without_cas(&read_or_download(download)?);
-            files.push((download.url.clone(), yaml));
-        }
-    }
-    Ok(())
+/// The file can't be downloaded, or it has changed.
+pub fn manifests(download: &Download) -> Result<String, Error> {
+    Ok(without_cas(&read_or_download(download)?))
 }
 
 /// Controllers put their own CAs into webhooks and definitions. The published placeholders would replace them in each run.

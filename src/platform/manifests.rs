@@ -12,9 +12,8 @@ use serde_json::Value;
 
 pub use placeholders::warnings;
 
-use super::programs::Programs;
+use super::{components::Rendered, programs::Programs};
 use crate::diag::Problems;
-use crate::model::component::Component;
 use crate::model::invalid::Invalid;
 use crate::model::kinds;
 use crate::model::live::ObjectRef;
@@ -40,6 +39,8 @@ struct Found {
 struct Set<'a> {
     name: &'a SetName,
     entry: Option<&'a Entry>,
+    /// All earlier sets, if `None`.
+    needs: Option<&'a [SetName]>,
     found: Vec<Found>,
 }
 
@@ -49,7 +50,7 @@ struct Set<'a> {
 /// Everything that is wrong, file by file. A file or folder without objects is an error, too: if a program failed to write it,
 /// its objects must not look as if somebody had removed them.
 pub fn read(
-    components: &[Component],
+    components: &[Rendered],
     entries: &[Entry],
     kubernetes: KubeVersion,
     programs: &dyn Programs,
@@ -59,11 +60,21 @@ pub fn read(
     for entry in of_phase(Phase::PodNetwork) {
         sets.push(of_entry(entry, &sets, kubernetes, programs, &mut files));
     }
-    for component in components {
-        sets.push(Set { name: &component.name, entry: None, found: all_objects(files::of(component), &mut files) });
-    }
-    for entry in of_phase(Phase::Workloads) {
-        sets.push(of_entry(entry, &sets, kubernetes, programs, &mut files));
+    let mut waiting: Vec<&Rendered> = components.iter().collect();
+    let mut later = of_phase(Phase::Workloads);
+    loop {
+        // `check` leaves out entries whose files are on other machines.
+        let is_ahead =
+            |name: &SetName| waiting.iter().any(|it| it.name == *name) || later.clone().any(|it| it.name == *name);
+        if let Some(at) = waiting.iter().position(|component| !component.needs.iter().any(is_ahead)) {
+            let component = waiting.remove(at);
+            let found = all_objects(files::of(component), &mut files);
+            sets.push(Set { name: &component.name, entry: None, needs: Some(&component.needs), found });
+        } else if let Some(entry) = later.next() {
+            sets.push(of_entry(entry, &sets, kubernetes, programs, &mut files));
+        } else {
+            break;
+        }
     }
     chart::add_namespaces(&mut sets, &mut files);
     let sets = settle(sets, kubernetes, &mut files);
@@ -84,7 +95,7 @@ fn of_entry<'a>(
             chart::objects(&chart::rendering(entry, chart, earlier, kubernetes), earlier, programs, files)
         }
     };
-    Set { name: &entry.name, entry: Some(entry), found }
+    Set { name: &entry.name, entry: Some(entry), needs: entry.needs.as_deref(), found }
 }
 
 /// Gives objects their namespaces, and finds those that are defined twice.
@@ -94,7 +105,7 @@ fn settle(sets: Vec<Set<'_>>, kubernetes: KubeVersion, files: &mut [File]) -> Ve
     let late = sets.iter().filter(|set| phase(set.entry) == Phase::Workloads).flat_map(|set| &set.found);
     let late: Scopes = late.filter_map(|it| defines(&it.object)).collect();
     let (mut settled, mut known) = (Vec::new(), BTreeMap::new());
-    for Set { name: set, entry, found } in sets {
+    for Set { name: set, entry, needs, found } in sets {
         let mut objects = Vec::new();
         for mut found in found {
             let placed = check::version(&found.name, kubernetes).and_then(|()| place(&mut found, entry, &scopes));
@@ -114,9 +125,8 @@ fn settle(sets: Vec<Set<'_>>, kubernetes: KubeVersion, files: &mut [File]) -> Ve
             }
             objects.push(Manifest::new(set, name, object, place).in_phase(phase(entry)));
         }
-        // Components don't need each other.
         let earlier = || settled.iter().map(|it: &UserSet| it.name.clone()).collect();
-        let needs = entry.map(|it| it.needs.clone().unwrap_or_else(earlier)).unwrap_or_default();
+        let needs = needs.map_or_else(earlier, <[SetName]>::to_vec);
         settled.push(UserSet { name: set.clone(), phase: phase(entry), needs, objects });
     }
     settled

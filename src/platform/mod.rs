@@ -2,7 +2,10 @@
 //!
 //! `cluster::manifests` compares these sets with the cluster, and `api::ops` applies them.
 
+pub mod artifacts;
 mod cache;
-pub mod download;
+pub mod components;
+mod download;
 pub mod manifests;
 pub mod programs;
+pub mod servers;

@@ -1,4 +1,13 @@
 //! The built-in playbook.
 
-/// File names and contents, in reading order.
-pub const FILES: [(&str, &str); 1] = [("playbooks/up.toml", include_str!("../../playbooks/up.toml"))];
+use crate::model::component;
+
+/// File names and contents, in reading order: the steps of `up`, and those that components need on hosts.
+pub fn files() -> Vec<(String, String)> {
+    let steps = |name: String| {
+        let path = format!("{name}/steps.toml");
+        Some((format!("playbooks/platform/{path}"), component::files::text(&path)?))
+    };
+    let up = ("playbooks/up.toml".to_owned(), include_str!("../../playbooks/up.toml").to_owned());
+    [up].into_iter().chain(component::files::names().into_iter().filter_map(steps)).collect()
+}

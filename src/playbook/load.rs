@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::{Playbook, builtin::FILES, merge};
+use super::{Playbook, merge};
 use crate::{diag::Problems, error::Error, input};
 
 /// Files with the names that the user knows them by, in reading order.
@@ -42,8 +42,7 @@ pub fn load(folder: &Path) -> Result<Playbook, LoadError> {
 /// # Errors
 /// All errors, file by file.
 pub fn check(files: &Files) -> Result<Playbook, Vec<Problems>> {
-    let own = FILES.iter().map(|(name, text)| (*name, *text));
-    merge::merge(own.chain(files.iter().map(|(name, text)| (name.as_str(), text.as_str()))))
+    merge::merge(super::files().iter().chain(files).map(|(name, text)| (name.as_str(), text.as_str())))
 }
 
 fn read(folder: &Path) -> Result<Files, Error> {

@@ -80,6 +80,7 @@ names! {
     KernelSysctls, "kernel-sysctls", Sysctls, "Kernel parameters that Kubernetes and the pod network need.";
     KubernetesPackages, "kubernetes-packages", Packages, "kubelet, kubeadm, kubectl and related packages.";
     KubernetesRepository, "kubernetes-repository", Repository, "The Kubernetes package repository and its signing key.";
+    MetricsScript, "metrics-script", Text, "Writes metrics of certificates and backups, for the component monitoring.";
     NeedrestartConfig, "needrestart-config", Text, "Excludes Kubernetes services from automatic restarts.";
     NetworkImages, "network-images", Images, "The pod network's images; empty with `kind = \"none\"` in `[network]`.";
     RegistryUrls, "registry-urls", Urls, "URLs of the registries that the images come from.";

@@ -1,5 +1,7 @@
 //! `when`: a fixed set of conditions, decided before the plan is shown.
 
+use std::sync::LazyLock;
+
 use crate::{
     diag::{
         Problem,
@@ -7,6 +9,7 @@ use crate::{
     },
     model::{
         cluster::{ClusterSpec, EndpointKind, NetworkKind, RuntimeKind},
+        component,
         node::{NodeSpec, Role},
         release::Minor,
         step::Only,
@@ -32,6 +35,8 @@ pub struct When {
     pub firewall_managed: Option<bool>,
     /// Whether the inventory has a virtual IP.
     pub virtual_ip: Option<bool>,
+    /// The inventory must have one of these components.
+    pub component: Vec<String>,
 }
 
 const OS: [(&str, &str); 7] = [
@@ -50,6 +55,8 @@ impl When {
     /// Reads the table `when`; errors are added to the document.
     pub fn read(mut table: Table<'_>) -> Self {
         let texts = |words: Vec<&str>| words.into_iter().map(str::to_owned).collect();
+        static COMPONENTS: LazyLock<Vec<String>> = LazyLock::new(component::files::names);
+        let components: Vec<(&str, &str)> = COMPONENTS.iter().map(|name| (name.as_str(), name.as_str())).collect();
         let when = Self {
             role: words(&mut table, "role", &[("control-plane", Role::ControlPlane), ("worker", Role::Worker)]),
             machine: Only {
@@ -75,6 +82,7 @@ impl When {
             time_managed: table.choice("time", &MANAGED).map(|at| at.value),
             firewall_managed: table.choice("firewall", &MANAGED).map(|at| at.value),
             virtual_ip: table.choice("virtual-ip", &[("set", true), ("unset", false)]).map(|at| at.value),
+            component: texts(words(&mut table, "component", &components)),
         };
         table.finish(|_| None);
         when
@@ -99,6 +107,7 @@ impl When {
             list("time", managed(self.time_managed)),
             list("firewall", managed(self.firewall_managed)),
             list("virtual-ip", self.virtual_ip.map(|is| if is { "set" } else { "unset" })),
+            list("component", &self.component),
         ]
         .into_iter()
         .flatten()
@@ -118,6 +127,7 @@ impl When {
             && self.time_managed.is_none_or(|managed| managed == spec.time.manage)
             && self.firewall_managed.is_none_or(|managed| managed == spec.firewall.manage)
             && self.virtual_ip.is_none_or(|set| set == spec.endpoint.virtual_ip.is_some())
+            && (self.component.is_empty() || self.component.iter().any(|name| spec.has_component(name)))
     }
 }
 

@@ -22,6 +22,14 @@ pub fn of(spec: &ClusterSpec, node: &NodeSpec) -> Vec<ImageRef> {
     images
 }
 
+/// The images of what kubeadm installs when the API answers: CoreDNS, and usually kube-proxy.
+pub fn addons(spec: &ClusterSpec) -> Vec<ImageRef> {
+    match spec.network.kube_proxy {
+        true => spec.release.addon_images(&spec.image_repository),
+        false => vec![spec.release.coredns_image(&spec.image_repository)],
+    }
+}
+
 /// The image of a component that kubeadm runs as a static pod.
 pub fn of_component(spec: &ClusterSpec, component: Component) -> ImageRef {
     match component {

@@ -18,7 +18,7 @@ pub const CONTAINERD_PATH: &str = "/etc/systemd/system/containerd.service.d/kboo
 pub const DOCKER_PATH: &str = "/etc/systemd/system/docker.service.d/kbootstrap-proxy.conf";
 
 /// What programs reach directly. Without the nodes' IPs, because containerd would restart everywhere for each new node.
-fn no_proxy(spec: &ClusterSpec, proxy: &ProxySpec) -> String {
+pub fn no_proxy(spec: &ClusterSpec, proxy: &ProxySpec) -> String {
     let own = ["localhost", "127.0.0.1", "::1", ".svc"].map(str::to_owned);
     let names = [format!(".{}", spec.dns_domain), spec.endpoint.name.to_string()];
     let networks = spec.pod_cidrs.iter().chain(spec.service_cidrs.iter()).map(ToString::to_string);

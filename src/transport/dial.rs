@@ -1,6 +1,7 @@
 //! Byte streams to services on a node.
 
 use std::io;
+use std::net::SocketAddr;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
@@ -17,6 +18,8 @@ pub enum Dial {
         /// The port.
         port: u16,
     },
+    /// Another TCP port that the node reaches, such as that of one of its pods.
+    Address(SocketAddr),
 }
 
 /// A byte stream to a service on a node. Dropping it closes the stream.

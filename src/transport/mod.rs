@@ -13,6 +13,7 @@ mod reuse;
 mod script;
 pub mod ssh;
 mod stream;
+mod tunnel;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,6 +30,7 @@ pub use remedy::{Remedy, SetIn};
 pub use reuse::Reuse;
 pub use script::{Exit, Limits, Output, Script};
 pub use stream::{BACKLOG, Follow, FollowEvent};
+pub use tunnel::{Lease, Tunnel};
 
 /// The result of a request over a connection.
 pub type Attempt<'a, T> = BoxFuture<'a, Result<T, TransportError>>;

@@ -2,8 +2,11 @@
 
 use serde::Serialize;
 
-use super::{Paint, indented, table};
-use crate::{api::ops::Condition, model::plan::Notice};
+use super::{Paint, indented, print, table};
+use crate::{
+    api::ops::Condition,
+    model::{plan::Notice, server::Alert},
+};
 
 /// The state of a node according to the cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
@@ -83,6 +86,8 @@ pub struct Status {
     pub conditions: Vec<Condition>,
     /// What needs attention soon, but doesn't make the cluster unhealthy.
     pub warnings: Vec<Notice>,
+    /// Those that fire; `None` without monitoring, or if they are unknown.
+    pub alerts: Option<Vec<Alert>>,
 }
 
 impl Status {
@@ -94,7 +99,7 @@ impl Status {
 
 /// The status as readable text.
 pub fn status(status: &Status, paint: Paint) -> String {
-    joined([head(status, paint), nodes(status, paint), conditions(status, paint)])
+    joined([head(status, paint), nodes(status, paint), conditions(status, paint), alerts(status, paint)])
 }
 
 /// The same with problems first, for a terminal that may be too small for all of it.
@@ -102,10 +107,10 @@ pub fn problems_first(status: &Status, paint: Paint) -> String {
     let mut status = status.clone();
     status.nodes.sort_by_key(|node| node.state == NodeState::Ready);
     status.conditions.sort_by_key(|condition| condition.holds);
-    joined([head(&status, paint), conditions(&status, paint), nodes(&status, paint)])
+    joined([head(&status, paint), conditions(&status, paint), alerts(&status, paint), nodes(&status, paint)])
 }
 
-fn joined(mut parts: [String; 3]) -> String {
+fn joined(mut parts: [String; 4]) -> String {
     parts.iter_mut().skip(1).filter(|part| !part.is_empty()).for_each(|part| part.insert(0, '\n'));
     parts.concat()
 }
@@ -141,6 +146,25 @@ fn conditions(status: &Status, paint: Paint) -> String {
         format!("{}  {}\n{hint}", paint.yellow("WARN"), indented(&notice.text, 6))
     };
     status.conditions.iter().map(line).chain(status.warnings.iter().map(warning)).collect()
+}
+
+/// How many alerts with the same name are shown.
+const ALIKE: usize = 5;
+
+fn alerts(status: &Status, paint: Paint) -> String {
+    let Some(alerts) = &status.alerts else { return String::new() };
+    let mut text = if alerts.is_empty() { "No alerts are firing.\n".to_owned() } else { String::new() };
+    for alike in alerts.chunk_by(|a, b| (&a.name, &a.severity) == (&b.name, &b.severity)) {
+        let Alert { name, severity, runbook, .. } = &alike[0];
+        let mark = if severity == "critical" { paint.red("ALERT") } else { paint.yellow("ALERT") };
+        let more = (alike.len() > ALIKE).then(|| format!("and {} more: kbootstrap open alerts", alike.len() - ALIKE));
+        let summaries = alike.iter().take(ALIKE).map(|alert| print::verbatim(&alert.summary).into_owned());
+        let lines = summaries.chain(more).chain(runbook.iter().map(|link| format!("what to do: {link}")));
+        let head = if severity.is_empty() { name.clone() } else { format!("{name} ({severity})") };
+        let all: Vec<String> = [head].into_iter().chain(lines).filter(|line| !line.is_empty()).collect();
+        text += &format!("{mark} {}\n", indented(&all.join("\n"), 6));
+    }
+    text
 }
 
 fn cells(node: &NodeStatus) -> [String; 6] {

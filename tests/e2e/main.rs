@@ -31,6 +31,7 @@ mod locks;
 mod login;
 mod machines;
 mod maintenance;
+mod monitoring;
 mod networks;
 mod nodes;
 mod old_etcd;

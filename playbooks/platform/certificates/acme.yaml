@@ -1,3 +1,4 @@
+<% if acme_email %>
 # Proves that the cluster has a domain with a page that the server reads over HTTP.
 apiVersion: cert-manager.io/v1
 kind: ClusterIssuer
@@ -5,8 +6,8 @@ metadata:
   name: letsencrypt
 spec:
   acme:
-    email: "${acme-email}"
-    server: "${acme-server}"
+    email: << acme_email >>
+    server: << acme_server >>
     privateKeySecretRef:
       name: letsencrypt
     solvers:
@@ -15,3 +16,4 @@ spec:
             ingressClassName: traefik
             # The default would open a port on every node.
             serviceType: ClusterIP
+<% endif %>

@@ -4,7 +4,7 @@ metadata:
   name: default
   namespace: metallb-system
 spec:
-  addresses: ${addresses}
+  addresses: << addresses >>
 ---
 # One of the nodes answers for each address, and another one takes over if it fails.
 apiVersion: metallb.io/v1beta1

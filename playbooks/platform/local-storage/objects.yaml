@@ -3,7 +3,7 @@ kind: StorageClass
 metadata:
   name: local
   annotations:
-    storageclass.kubernetes.io/is-default-class: "${default}"
+    storageclass.kubernetes.io/is-default-class: << "true" if default else "false" >>
     # Unlike hostPath, these volumes can belong to a pod's fsGroup.
     defaultVolumeType: local
 provisioner: rancher.io/local-path
@@ -18,7 +18,7 @@ metadata:
   namespace: kube-system
 data:
   config.json: |
-    {"nodePathMap": [{"node": "DEFAULT_PATH_FOR_NON_LISTED_NODES", "paths": ["${path}"]}]}
+    {"nodePathMap": [{"node": "DEFAULT_PATH_FOR_NON_LISTED_NODES", "paths": [<< path >>]}]}
   # Creates and deletes the folder of a volume, with these scripts.
   helperPod.yaml: |
     apiVersion: v1

@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 use super::{kept, silent};
 use crate::{
     backup,
-    cli::{Format, Machines, Output, changing::Changing, open},
+    cli::{Format, Machines, Output, changing::Changing, prepare},
     engine::{Failure, workflows::schedule},
     error::{Error, ExitStatus},
     model::{
@@ -72,7 +72,7 @@ impl Schedule {
         let before = draft.spec(home.as_deref())?;
         draft.schedule(self.wanted(&before)?.as_ref())?;
         let spec = draft.spec(home.as_deref())?;
-        let desired = open::means(&spec, &self.machines)?.desired(spec);
+        let desired = prepare::means(&spec, &self.machines)?.desired(spec);
         schedule::run(&self.changing.session(&self.machines, output), desired, draft).await
     }
 

@@ -7,7 +7,7 @@ use time::OffsetDateTime;
 
 use super::status::files;
 use crate::{
-    cli::{Machines, Output, changing::Changing, open},
+    cli::{Machines, Output, changing::Changing, prepare},
     engine::{Change, Desired, Failure, Needs, Rules, Survey, Workflow},
     error::ExitStatus,
     model::{
@@ -41,7 +41,7 @@ pub struct Renew {
 
 impl Renew {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
-        let mut desired = open::desired(&self.machines)?;
+        let mut desired = prepare::desired(&self.machines)?;
         let script = Script { check: script(), run: String::new(), timeout: Timeout::secs(30) };
         let (id, title) = (StepId::new(ASKED), "certificates on the node".to_owned());
         let asks = Step { id, title, only: Only::default(), kind: StepKind::Script(script) };

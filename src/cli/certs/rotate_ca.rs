@@ -3,7 +3,7 @@
 use clap::{Args, ValueEnum};
 
 use crate::{
-    cli::{Machines, Output, changing::Changing, open},
+    cli::{Machines, Output, changing::Changing, prepare},
     engine::{Failure, workflows::rotate_ca},
     error::ExitStatus,
     plan::rotate,
@@ -71,7 +71,7 @@ impl Phase {
 
 impl RotateCa {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
-        let desired = open::desired(&self.machines)?;
+        let desired = prepare::desired(&self.machines)?;
         let session = self.changing.session(&self.machines, output);
         let rotation = rotate_ca::RotateCa {
             phase: self.phase.planned(),

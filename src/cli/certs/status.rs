@@ -6,7 +6,7 @@ use clap::Args;
 use time::{Duration, OffsetDateTime};
 
 use crate::{
-    cli::{Format, Machines, Output, open, reach},
+    cli::{Format, Machines, Output, prepare, reach},
     engine::Failure,
     error::ExitStatus,
     gather::{self, Ask, Target},
@@ -87,7 +87,7 @@ fn user(path: &str) -> &'static str {
 impl Status {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
         let spec = self.machines.inventory.spec()?;
-        let password = open::sudo_password(&spec, &self.machines.inventory)?;
+        let password = prepare::sudo_password(&spec, &self.machines.inventory)?;
         let read = [certificates::read()];
         let targets = spec.nodes.iter().map(|node| Target {
             name: node.name.clone(),

@@ -3,7 +3,7 @@
 use clap::Args;
 
 use crate::{
-    cli::{Machines, Output, changing::Changing, open},
+    cli::{Machines, Output, changing::Changing, prepare},
     engine::{Failure, workflows::convert},
     error::ExitStatus,
 };
@@ -25,7 +25,7 @@ pub struct Convert {
 
 impl Convert {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
-        let desired = open::desired(&self.machines)?;
+        let desired = prepare::desired(&self.machines)?;
         convert::run(&self.changing.session(&self.machines, output), &desired).await
     }
 }

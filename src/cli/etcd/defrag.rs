@@ -3,7 +3,7 @@
 use clap::Args;
 
 use crate::{
-    cli::{Machines, Output, changing::Changing, open},
+    cli::{Machines, Output, changing::Changing, prepare},
     engine::{Failure, workflows::defrag},
     error::ExitStatus,
 };
@@ -24,7 +24,7 @@ pub struct Defrag {
 
 impl Defrag {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
-        let desired = open::desired(&self.machines)?;
+        let desired = prepare::desired(&self.machines)?;
         defrag::run(&self.changing.session(&self.machines, output), desired).await
     }
 }

@@ -3,7 +3,7 @@
 use clap::{Args, ValueHint};
 
 use crate::{
-    cli::{Machines, Output, changing::Changing, open},
+    cli::{Machines, Output, changing::Changing, prepare},
     engine::{Failure, workflows::recover},
     error::ExitStatus,
     model::name::NodeName,
@@ -35,7 +35,7 @@ pub struct Recover {
 
 impl Recover {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
-        let desired = open::desired(&self.machines)?;
+        let desired = prepare::desired(&self.machines)?;
         let terms = Terms { from: self.from.clone(), destroyed: self.destroyed.clone() };
         recover::run(&self.changing.session(&self.machines, output), &desired, terms).await
     }

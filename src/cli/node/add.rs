@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use clap::Args;
 
 use crate::{
-    cli::{Machines, Output, changing::Changing, open},
+    cli::{Machines, Output, changing::Changing, prepare},
     engine::{Failure, workflows::add},
     error::{Error, ExitStatus},
     inventory::NewNode,
@@ -71,7 +71,7 @@ impl Add {
         }
         let spec =
             draft.spec(home.as_deref()).map_err(|why| self.address_taken(&new, &before).unwrap_or(why.into()))?;
-        let desired = open::means(&spec, &self.machines)?.desired(spec);
+        let desired = prepare::means(&spec, &self.machines)?.desired(spec);
         add::Add { names: &self.name, new: &new, draft }
             .run(&self.changing.session(&self.machines, output), desired)
             .await

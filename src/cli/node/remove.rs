@@ -3,7 +3,7 @@
 use clap::{Args, ValueHint};
 
 use crate::{
-    cli::{Machines, Output, changing::Changing, drain::DrainOptions, open},
+    cli::{Machines, Output, changing::Changing, drain::DrainOptions, prepare},
     engine::{Failure, workflows::remove},
     error::ExitStatus,
     model::{cluster::ClusterSpec, name::NodeName},
@@ -62,7 +62,7 @@ impl Remove {
         let draft = self.machines.inventory.draft()?;
         let spec = draft.spec(std::env::home_dir().as_deref())?;
         let session = self.changing.session(&self.machines, output);
-        let means = open::means(&spec, &self.machines)?;
+        let means = prepare::means(&spec, &self.machines)?;
         remove::Remove { name: &self.name, terms: self.options.terms(&spec) }.run(&session, &means, spec, draft).await
     }
 }

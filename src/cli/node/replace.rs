@@ -6,7 +6,7 @@ use clap::{Args, ValueHint};
 
 use super::remove::Options;
 use crate::{
-    cli::{Machines, Output, changing::Changing, open},
+    cli::{Machines, Output, changing::Changing, prepare},
     engine::{Failure, workflows::replace},
     error::ExitStatus,
     model::{
@@ -61,7 +61,7 @@ impl Replace {
         };
         // A mistyped name is reported before the prompt for sudo's password.
         replace.old_node(&session, &spec)?;
-        let means = open::means(&spec, &self.machines)?;
+        let means = prepare::means(&spec, &self.machines)?;
         replace.run(&session, &means, spec, draft).await
     }
 }

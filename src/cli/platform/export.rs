@@ -8,7 +8,7 @@ use crate::{
     cli::{Inventory, Output, inventory::InventoryOption},
     engine::Failure,
     error::{Error, ExitStatus},
-    platform::download,
+    platform::components::{self, SECRET},
 };
 
 /// Write the YAML of the inventory's components to a folder, for Argo CD or Flux
@@ -27,13 +27,12 @@ pub struct Export {
 
 impl Export {
     pub fn run(&self, output: &Output) -> Result<(), Failure> {
-        let mut components = Inventory::from(self.inventory.clone()).spec()?.components;
-        if components.is_empty() {
+        let spec = Inventory::from(self.inventory.clone()).spec()?;
+        if spec.components.is_empty() {
             let error = Error::new("export components").cause("the inventory has none").exit(ExitStatus::Usage);
             return Err(error.hint("`kbootstrap platform ls` lists all that you can add").into());
         }
-        download::complete(&mut components)?;
-        for component in &components {
+        for component in components::public(&spec)? {
             let folder = self.folder.join(component.name.as_str());
             // The paths of the catalogue and the URLs of downloads end with the file's name.
             let path = |name: &str| folder.join(name.rsplit('/').next().unwrap_or(name));
@@ -41,6 +40,14 @@ impl Export {
                 .and_then(|()| component.files.iter().try_for_each(|(name, yaml)| fs::write(path(name), yaml)))
                 .map_err(|why| Error::new(format!("write {}", folder.display())).cause(why))?;
             output.say(&format!("Wrote {}", folder.display()));
+        }
+        for component in spec.components.iter().filter(|component| !component.secrets.is_empty()) {
+            let keys: Vec<&str> = component.secrets.iter().map(|file| file.key.as_str()).collect();
+            output.warn(&format!(
+                "{} also needs the Secret `{SECRET}`, with the keys {}",
+                component.name,
+                keys.join(", ")
+            ));
         }
         Ok(())
     }

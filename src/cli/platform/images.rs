@@ -1,28 +1,36 @@
-//! `kbootstrap platform images`: lists the images of all components.
-
-use std::collections::BTreeSet;
+//! `kbootstrap platform images`: lists all images and downloads.
 
 use clap::Args;
 
 use crate::{
-    cli::{Format, Output},
+    cli::{Format, Inventory, Output},
     engine::Failure,
-    inventory::catalogue,
-    model::image::ImageRef,
+    platform::artifacts,
     ui,
 };
 
-/// List the images of all components, for example to copy them to a mirror
+/// List the images of Kubernetes, the pod network and all components, for example to copy them to a mirror
+///
+/// Without an inventory, it lists those for the newest Kubernetes. With `--output json`, it has the downloads, too.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: kbootstrap platform images")]
-pub struct Images {}
+pub struct Images {
+    #[command(flatten)]
+    inventory: Inventory,
+
+    /// List the files that kbootstrap downloads instead, each with its SHA-256
+    #[arg(long)]
+    downloads: bool,
+}
 
 impl Images {
     pub fn run(&self, output: &Output) -> Result<(), Failure> {
-        let images: BTreeSet<&ImageRef> = catalogue::all().iter().flat_map(|offer| &offer.images).collect();
-        match output.format() {
-            Format::Human => output.result(&images.iter().map(|image| format!("{image}\n")).collect::<String>()),
-            Format::Json => output.document(&ui::json::images(images)),
-        }
+        let all = artifacts::of(self.inventory.spec_if_any()?);
+        let lines: String = match (output.format(), self.downloads) {
+            (Format::Json, _) => return output.document(&ui::json::images(&all)),
+            (Format::Human, true) => all.downloads.iter().map(|it| format!("{}  {}\n", it.sha256, it.url)).collect(),
+            (Format::Human, false) => all.images.iter().map(|image| format!("{image}\n")).collect(),
+        };
+        output.result(&lines)
     }
 }

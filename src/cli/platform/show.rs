@@ -8,12 +8,14 @@ use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
     inventory::catalogue,
+    platform::components,
     ui::print,
 };
 
 /// Print the YAML that `up` applies for a component
 ///
-/// It has the settings of the inventory. If the inventory doesn't have the component, it has the defaults.
+/// It has the settings of the inventory. If the inventory doesn't have the component, it has the defaults. The content of
+/// files that settings name is left out.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: kbootstrap platform show metrics-server")]
 pub struct Show {
@@ -27,12 +29,13 @@ pub struct Show {
 
 impl Show {
     pub fn run(&self, output: &Output) -> Result<(), Failure> {
-        let offer = catalogue::all().iter().find(|offer| offer.name == self.name).ok_or_else(|| self.unknown())?;
+        let offer = catalogue::find(&self.name).ok_or_else(|| self.unknown())?;
         let spec = Inventory::from(self.inventory.clone()).spec_if_any()?;
-        let wanted = spec.and_then(|spec| spec.components.into_iter().find(|one| one.name.as_str() == self.name));
-        let component = wanted.unwrap_or_else(|| offer.by_default());
+        let wanted = spec.iter().flat_map(|spec| &spec.components).find(|one| one.name.as_str() == self.name);
+        let component = wanted.cloned().unwrap_or_else(|| offer.by_default());
         let published = component.downloads.iter().map(|download| format!("# In addition to {}:\n", download.url));
-        let files: Vec<String> = component.files.into_iter().map(|(_, yaml)| yaml).collect();
+        let files = components::render(&component, spec.as_ref()).files;
+        let files: Vec<String> = files.into_iter().map(|(_, yaml)| yaml).collect();
         output.result(&print::verbatim(&(published.collect::<String>() + &files.join("---\n"))))
     }
 

@@ -3,6 +3,7 @@
 
 use crate::diag::Problem;
 use crate::diag::toml::{At, Document};
+use crate::inventory::catalogue;
 use crate::inventory::raw::{Inventory, Manifests};
 use crate::model::{cluster::NetworkKind, manifest::Phase, name::SetName};
 
@@ -29,14 +30,27 @@ pub fn check(document: &Document<'_>, raw: &Inventory) {
 
 fn needs(document: &Document<'_>, raw: &Inventory) {
     let phase = |set: &Manifests| set.phase.as_ref().map(|it| it.value).unwrap_or_default();
+    let entry =
+        |name: &SetName| raw.manifests.iter().position(|it| it.name.as_ref().is_some_and(|it| it.value == *name));
+    let place = |at: usize| (phase(&raw.manifests[at]), at);
     for (index, set) in raw.manifests.iter().enumerate() {
-        let before = raw.manifests.iter().enumerate().filter(|(at, other)| (phase(other), *at) < (phase(set), index));
-        let components = raw.components.iter().filter(|_| phase(set) == Phase::Workloads).map(|it| &it.value.name);
-        let known: Vec<&SetName> =
-            before.filter_map(|(_, it)| Some(&it.name.as_ref()?.value)).chain(components).collect();
-        for At { value, span } in set.needs.iter().flatten().filter(|it| !known.contains(&&it.value)) {
+        let is_earlier = |name: &SetName| entry(name).map(|at| place(at) < place(index));
+        // A component comes after the entries that it needs.
+        let components = raw.components.iter().map(|it| &it.value).filter(|component| {
+            phase(set) == Phase::Workloads && component.needs.iter().all(|name| is_earlier(name) != Some(false))
+        });
+        let is_known = |name| is_earlier(name) == Some(true) || components.clone().any(|it| it.name == *name);
+        for At { value, span } in set.needs.iter().flatten().filter(|it| !is_known(&it.value)) {
             let problem = Problem::at(span.clone(), format!("no component or earlier entry is called {value}"));
             document.push(problem.hint("correct the name, turn on that component, or move that entry before this one"));
+        }
+    }
+    for At { value: component, span } in &raw.components {
+        let is_own = |name: &SetName| catalogue::find(component.name.as_str()).is_some_and(|offer| offer.needs(name));
+        for name in component.needs.iter().filter(|name| entry(name).is_none() && !is_own(name)) {
+            let problem =
+                Problem::at(span.clone(), format!("{} needs {name}, but no entry has this name", component.name));
+            document.push(problem.hint("in `needs`, use names from [[platform.manifests]]"));
         }
     }
 }

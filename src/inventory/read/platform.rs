@@ -8,7 +8,7 @@ use crate::model::manifest::{Phase, Source};
 use crate::model::{component::Component, invalid::Invalid, secret::Secret};
 
 pub fn platform(mut table: Table<'_>, places: &Places) -> (Vec<At<Component>>, Vec<Manifests>) {
-    let components = catalogue::chosen(&mut table);
+    let components = catalogue::chosen(&mut table, places);
     let given = table.tables("manifests").into_iter().filter(|table| !table.entries().is_empty());
     let manifests = given.map(|table| entry(table, places)).collect();
     table.finish(elsewhere);

@@ -41,7 +41,7 @@ pub(super) fn path(table: &mut Table<'_>, key: &'static str, places: &Places) ->
     paths(&table.value(key)?, places).into_iter().next()
 }
 
-pub(super) fn paths(value: &Value<'_>, places: &Places) -> Vec<PathBuf> {
+pub fn paths(value: &Value<'_>, places: &Places) -> Vec<PathBuf> {
     let path = |value: &Value<'_>| {
         let text = value.text()?;
         match resolve(text.value, places) {

@@ -7,6 +7,7 @@ use crate::{
         cluster::{ClusterSpec, NetworkKind},
         etcd::EtcdLayout,
     },
+    node::metrics,
     render::{
         containerd, cri_dockerd, crictl, endpoint, firewall, identity, network::LINKS, packages, proxy, schedule,
         security, virtual_ip,
@@ -27,6 +28,10 @@ const OWN: &[&str] = &[
     endpoint::UNIT_PATH,
     firewall::UNIT_PATH,
     virtual_ip::UNIT_PATH,
+    metrics::UNIT_PATH,
+    // Of the components `monitoring` and `logs`.
+    "/run/kube-relay",
+    "/var/lib/kube-logs",
     schedule::SERVICE_PATH,
     schedule::TIMER_PATH,
     "/etc/sysctl.d/99-zz-kbootstrap.conf",
@@ -129,6 +134,7 @@ pub fn script(spec: &ClusterSpec, purge: bool) -> String {
                 ("kb_firewall", &firewall::UNIT),
                 ("kb_virtual_ip", &virtual_ip::UNIT),
                 ("kb_cri", &cri_dockerd::UNIT),
+                ("kb_metrics", &metrics::UNIT),
                 ("kb_timer", &schedule::TIMER),
                 ("kb_backup_unit", &schedule::SERVICE),
                 ("kb_links", &LINKS.join(" ")),

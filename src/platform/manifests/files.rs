@@ -7,9 +7,8 @@ use std::{fs, io};
 use super::check::KUSTOMIZE;
 use crate::diag::{Problem, Problems, Span};
 use crate::input::{self, Unreadable};
-use crate::model::component::Component;
 use crate::model::invalid::Invalid;
-use crate::platform::programs::Programs;
+use crate::platform::{components::Rendered, programs::Programs};
 use crate::yaml::{self, Dialect};
 
 /// The names that Kustomize looks for.
@@ -62,7 +61,7 @@ fn spans(source: &str, lines: impl Iterator<Item = usize>) -> BTreeMap<usize, Sp
     spans
 }
 
-pub fn of(component: &Component) -> Vec<File> {
+pub fn of(component: &Rendered) -> Vec<File> {
     component.files.iter().cloned().map(|(name, text)| File::new(name, Ok(text))).collect()
 }
 

@@ -2,7 +2,7 @@
 
 use crate::{
     model::{former, step::StepId},
-    playbook::{FILES, Playbook},
+    playbook::{Playbook, files},
 };
 
 /// Built-in stages and steps that the first release didn't have. Users may have chosen the same ids.
@@ -16,6 +16,10 @@ const LATER: &[&str] = &[
     "firewall.unit",
     "kubernetes.control-plane",
     "kubernetes.images",
+    "monitoring",
+    "monitoring.script",
+    "monitoring.service",
+    "monitoring.unit",
     "os.hostname",
     "os.pod-routes",
     "packages.proxy",
@@ -69,8 +73,11 @@ pub fn free_stage(playbook: &mut Playbook, id: &str) {
 
 /// Renames a later built-in step, if the user defines one with its id.
 pub fn free_step(playbook: &mut Playbook, id: &str) {
-    let built_in = playbook.steps.iter_mut().filter(|step| FILES.iter().any(|(name, _)| *name == step.file));
-    for step in built_in.filter(|step| step.id.as_str() == id && LATER.contains(&id)) {
+    if !LATER.contains(&id) {
+        return;
+    }
+    let is_built_in = |file: &str| files().iter().any(|(name, _)| name == file);
+    for step in playbook.steps.iter_mut().filter(|step| step.id.as_str() == id && is_built_in(&step.file)) {
         step.id = StepId::new(id.replacen('.', ".built-in-", 1));
     }
 }

@@ -53,6 +53,10 @@ impl Remote {
             Body::Upload => format!("kb_nonce={nonce}; {}", one_line(include_str!("upload.sh"))),
             // -t: how long one direction may stay open after the other has closed.
             Body::Dial(Dial::Loopback { port }) => format!("exec socat -t 30 - TCP4:127.0.0.1:{port}"),
+            // In quotes, because the brackets of IPv6 are a pattern for the shell.
+            Body::Dial(Dial::Address(to)) => {
+                format!("exec socat -t 30 - \"TCP{}:{to},connect-timeout=5\"", if to.is_ipv4() { 4 } else { 6 })
+            }
         };
         remote.command.push_str(&format!("sh -c 'echo {mark}; echo {mark} >&2; {rest}'"));
         remote

@@ -27,7 +27,7 @@ pub use status::status;
 
 use serde::Serialize;
 
-use crate::model::{event::Stamped, former};
+use crate::model::{event::Stamped, former, server::LogRow};
 
 /// One event (`kbootstrap.event/v1`).
 #[derive(Serialize)]
@@ -38,6 +38,11 @@ pub struct EventLine<'a> {
     /// The id of its step in the first release, if that was another one.
     #[serde(skip_serializing_if = "Option::is_none")]
     former_step: Option<&'static str>,
+}
+
+/// One line for each row (`kbootstrap.log/v1`).
+pub fn logs(rows: &[LogRow]) -> String {
+    rows.iter().map(|row| format!("{}\n", serde_json::json!({"schema": "kbootstrap.log/v1", "fields": row}))).collect()
 }
 
 /// Adds the schema to an event.

@@ -6,7 +6,11 @@ use serde::Serialize;
 
 use crate::{
     inventory::catalogue,
-    model::{component::Component, image::ImageRef},
+    model::{
+        component::{Component, Download},
+        image::ImageRef,
+    },
+    platform::artifacts::Artifacts,
 };
 
 /// The catalogue (`kbootstrap.platform/v1`).
@@ -38,13 +42,14 @@ pub fn platform(wanted: &[Component]) -> Platform {
     Platform { schema: "kbootstrap.platform/v1", components: components.collect() }
 }
 
-/// Images of the catalogue (`kbootstrap.images/v1`).
+/// All images and downloads (`kbootstrap.images/v1`).
 #[derive(Serialize)]
-pub struct Images {
+pub struct Images<'a> {
     schema: &'static str,
-    images: BTreeSet<&'static ImageRef>,
+    images: &'a BTreeSet<ImageRef>,
+    downloads: &'a [Download],
 }
 
-pub fn images(images: BTreeSet<&'static ImageRef>) -> Images {
-    Images { schema: "kbootstrap.images/v1", images }
+pub fn images(all: &Artifacts) -> Images<'_> {
+    Images { schema: "kbootstrap.images/v1", images: &all.images, downloads: &all.downloads }
 }

@@ -2,7 +2,11 @@
 
 use serde::Serialize;
 
-use crate::{api::ops::Condition, model::plan::Notice, ui};
+use crate::{
+    api::ops::Condition,
+    model::{plan::Notice, server::Alert},
+    ui,
+};
 
 /// The whole document.
 #[derive(Debug, Serialize)]
@@ -22,6 +26,8 @@ pub struct Document<'a> {
     conditions: &'a [Condition],
     /// They don't affect `healthy`.
     warnings: &'a [Notice],
+    /// Those that fire. They don't affect `healthy`. Null without monitoring, or if they are unknown.
+    alerts: Option<&'a [Alert]>,
 }
 
 #[derive(Debug, Serialize)]
@@ -69,6 +75,7 @@ pub fn status(status: &ui::Status) -> Document<'_> {
         nodes: status.nodes.iter().map(node).collect(),
         conditions: &status.conditions,
         warnings: &status.warnings,
+        alerts: status.alerts.as_deref(),
     }
 }
 

@@ -5,7 +5,7 @@ kb_work=$(mktemp -d)
 trap 'rm -rf "$kb_work"' EXIT
 # One at a time, because systemd 255 stops none of several units if one has no file. kube-firewall closes its ports when it
 # stops.
-for kb_service in "$kb_virtual_ip" "$kb_unit" "$kb_timer" "$kb_backup_unit" "$kb_firewall" "$kb_cri"; do
+for kb_service in "$kb_virtual_ip" "$kb_unit" "$kb_timer" "$kb_backup_unit" "$kb_metrics" "$kb_firewall" "$kb_cri"; do
   systemctl stop "$kb_service" 2> /dev/null || :
   systemctl -q disable "$kb_service" 2> /dev/null || :
 done
@@ -54,5 +54,5 @@ kb_held=$(apt-mark showhold $kb_packages 2> /dev/null) || kb_held=
 # shellcheck disable=SC2086 # names of packages
 if [ -n "$kb_held" ]; then kb_mark unhold $kb_held; fi
 rm -f "$kb_stamps/kubelet.service" "$kb_stamps/$kb_unit" "$kb_stamps/$kb_firewall" "$kb_stamps/$kb_virtual_ip" \
-  "$kb_stamps/encryption"
+  "$kb_stamps/$kb_metrics" "$kb_stamps/encryption"
 rmdir /etc/kubernetes 2> /dev/null || :

@@ -1,0 +1,46 @@
+# Writes metrics for node_exporter. The generated function kb_certificates lists the node's certificates.
+set -eu
+export LC_ALL=C
+
+# For each file, the certificate that expires first.
+kb_expiry() {
+  kb_certificates | tr -c 'A-Za-z0-9+/=._@ \n-' _ | while read -r kb_line; do
+    case $kb_line in
+      '@@ '*) kb_path=$(printf %s "${kb_line#@@ }" | tr ' ' _) ;;
+      -----BEGIN*) kb_pem=$kb_line ;;
+      -----END*)
+        kb_end=$(printf '%s\n%s\n' "$kb_pem" "$kb_line" | openssl x509 -noout -enddate) || continue
+        echo "$kb_path $(date -d "${kb_end#*=}" +%s)"
+        ;;
+      *) kb_pem="${kb_pem-}
+$kb_line" ;;
+    esac
+  done | sort -k 1,1 -k 2n | awk '!seen[$1]++ { print "kbootstrap_certificate_expiry_timestamp_seconds{path=\"" $1 "\"} " $2 }'
+}
+
+kb_backups() {
+  kb_failed=0
+  for kb_file in $kb_failures; do
+    if [ -e "$kb_file" ]; then kb_failed=1; fi
+  done
+  echo "kbootstrap_backup_failed $kb_failed"
+  if [ -s "$kb_good" ]; then
+    read -r kb_since _ < "$kb_good"
+    echo "kbootstrap_backup_success_timestamp_seconds $kb_since"
+  else
+    kb_since=$(stat -c %Y "$kb_timer")
+  fi
+  # The first time in the schedule after that. Its last form is in UTC, which `date` can't mistake for another zone.
+  kb_due=$(systemd-analyze calendar --base-time="@$kb_since" -- "$(sed -n 's/^OnCalendar=//p' "$kb_timer")" |
+    sed -nE 's/^ *(Next elapse|\(in UTC\)): //p' | tail -n 1)
+  if [ -n "$kb_due" ] && [ "$kb_due" != never ]; then
+    echo "kbootstrap_backup_due_timestamp_seconds $(date -d "$kb_due" +%s)"
+  fi
+}
+
+{
+  kb_expiry
+  if [ -e "$kb_timer" ]; then kb_backups; fi
+  echo "kbootstrap_metrics_timestamp_seconds $(date +%s)"
+} > "$kb_metrics.new"
+mv -f "$kb_metrics.new" "$kb_metrics"

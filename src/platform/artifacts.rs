@@ -1,0 +1,77 @@
+//! One list of the images and files that kbootstrap downloads for a cluster, apart from packages.
+
+use std::collections::BTreeSet;
+
+use crate::inventory::catalogue;
+use crate::model::cluster::{ClusterSpec, NodeSpec, Role, RuntimeKind};
+use crate::model::{component::Download, image::ImageRef, release::Release};
+use crate::render::{images, network};
+
+pub struct Artifacts {
+    pub images: BTreeSet<ImageRef>,
+    pub downloads: Vec<Download>,
+}
+
+/// What this cluster needs, or else one with the defaults, and what all components of the catalogue need.
+///
+/// # Panics
+/// Never: the names are constants.
+pub fn of(spec: Option<ClusterSpec>) -> Artifacts {
+    let spec = &spec.unwrap_or_else(|| {
+        let node = NodeSpec::new("a".parse().expect("a name"), [10, 0, 0, 1].into(), Role::ControlPlane);
+        ClusterSpec::new("a".parse().expect("a name"), Release::latest(), vec![node])
+    });
+    let of_nodes = spec.nodes.iter().flat_map(|node| images::of(spec, node));
+    let of_cluster = images::addons(spec).into_iter().chain(network::images(spec)).chain([images::health_check(spec)]);
+    let of_components = catalogue::all().iter().flat_map(|offer| offer.images.clone());
+    Artifacts {
+        images: of_nodes.chain(of_cluster).chain(of_components).collect(),
+        downloads: catalogue::all().iter().flat_map(|offer| offer.downloads.clone()).chain(cri_dockerd(spec)).collect(),
+    }
+}
+
+/// Nodes with Docker download it, unless the inventory has its own. A test compares this with the playbook.
+fn cri_dockerd(spec: &ClusterSpec) -> Vec<Download> {
+    let is_needed = spec.nodes.iter().any(|node| spec.runtime_of(node) == RuntimeKind::Docker);
+    let download = |(arch, sha256): (&str, &str)| Download {
+        url: format!("https://github.com/Mirantis/cri-dockerd/releases/download/v0.3.24/cri-dockerd-0.3.24.{arch}.tgz"),
+        sha256: sha256.parse().expect("a digest"),
+    };
+    let all = [
+        ("amd64", "dd4b7f514c248a3aaca398f467430a4c58aae9a77ea8b96a2f5b5d6fba0948d1"),
+        ("arm64", "c783a03735887c4a8fc894bd4cf7a1c0defef3ecf50a4d79ff31eed45c26b17e"),
+    ];
+    all.into_iter().filter(|_| is_needed && spec.runtime.cri_dockerd.is_none()).map(download).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::step::StepKind;
+    use crate::{plan::expand::node_steps, playbook, step::testing};
+
+    #[test]
+    fn the_list_has_all_that_steps_download() {
+        let mut spec = testing::spec();
+        spec.runtime.kind = RuntimeKind::Docker;
+        let Artifacts { images, downloads } = of(Some(spec.clone()));
+        let mut scripts = 0;
+        for step in node_steps(&playbook::builtin(), &spec, &spec.nodes[0]) {
+            match step.kind {
+                StepKind::Images(pulled) => {
+                    assert!(pulled.names.iter().all(|name| images.contains(&name.parse().unwrap())), "{pulled:?}");
+                }
+                StepKind::Script(script) => {
+                    let is_in = |it: &&Download| {
+                        let url = it.url.replace("amd64", "$arch").replace("arm64", "$arch");
+                        script.run.contains(&url) && script.run.contains(&it.sha256.to_string())
+                    };
+                    assert_eq!(downloads.iter().filter(is_in).count(), 2, "{}", script.run);
+                    scripts += 1;
+                }
+                _ => {}
+            }
+        }
+        assert_eq!(scripts, 1);
+    }
+}

@@ -1,0 +1,182 @@
+use std::fs;
+
+use base64::{Engine, prelude::BASE64_STANDARD};
+use serde_json::{Value as Json, json};
+
+use super::*;
+use crate::inventory::{Places, catalogue, parse};
+use crate::model::manifest::UserSet;
+use crate::platform::{manifests, programs::Installed};
+use crate::yaml::{Dialect, Reader};
+
+const BOTH: &str = "local-storage = true\nlogs = true\nmonitoring = true";
+const EVERYTHING: &str = include_str!("everything.toml");
+
+fn spec(platform: &str) -> ClusterSpec {
+    let text = format!(
+        "[cluster]\nname = 'a'\nkubernetes = '1.31.13'\n[[node]]\nname = 'a'\naddress = '10.0.0.1'\nrole = 'control-plane'\n\
+         [platform]\n{platform}"
+    );
+    parse("x.toml", &text, &Places::default()).unwrap_or_else(|problems| panic!("{}", problems.render(false)))
+}
+
+fn read(components: &[Rendered], spec: &ClusterSpec) -> Vec<UserSet> {
+    let sets = manifests::read(components, &spec.manifests, spec.kubernetes(), &Installed);
+    sets.unwrap_or_else(|problems| panic!("{}", problems[0].render(false)))
+}
+
+/// Without downloads and Secrets.
+fn sets(spec: &ClusterSpec) -> Vec<UserSet> {
+    read(&spec.components.iter().map(|component| render(component, Some(spec))).collect::<Vec<_>>(), spec)
+}
+
+fn objects(sets: &[UserSet], kind: &str) -> Vec<Json> {
+    sets.iter().flat_map(|set| &set.objects).filter(|it| it.name.kind == kind).map(|it| it.object.clone()).collect()
+}
+
+/// A file in a ConfigMap.
+fn config(sets: &[UserSet], file: &str) -> Json {
+    let maps = objects(sets, "ConfigMap");
+    let text = maps.iter().find_map(|map| map["data"][file].as_str()).expect(file);
+    Reader::new(Dialect::Manifest).documents(text).remove(0).expect(file).value.into()
+}
+
+#[test]
+fn every_component_is_valid_and_lists_its_images() {
+    let spec = spec(EVERYTHING);
+    assert_eq!(sets(&spec).len(), catalogue::all().len());
+    for (offer, component) in catalogue::all().iter().zip(&spec.components) {
+        assert!(!read(&[render(&offer.by_default(), None)], &spec)[0].objects.is_empty(), "{}", offer.name);
+        assert!(
+            component.settings.values().all(|value| !value.is_null()),
+            "everything.toml sets all of {}",
+            offer.name
+        );
+        assert!(component.secrets.is_empty() || offer.namespace.is_some(), "{}", offer.name);
+        let yaml: String = render(component, Some(&spec)).files.into_iter().map(|(_, yaml)| yaml).collect();
+        for image in yaml.lines().filter_map(|line| line.split_once("image: ")).map(|(_, image)| image) {
+            assert!(offer.images.iter().any(|listed| listed.as_str() == image), "{}: {image}", offer.name);
+        }
+    }
+}
+
+/// A node can use the service accounts of its pods. With these permissions, a compromised worker could take over the cluster:
+/// a new pod can have any account and run on any node, and a new Secret can ask for any account's token.
+#[test]
+fn powerful_pods_run_only_on_control_planes() {
+    let powers = [("pods", "create"), ("secrets", "create"), ("mutatingwebhookconfigurations", "patch")];
+    let has = |list: &Json, text: &str| list.as_array().is_some_and(|list| list.iter().any(|one| one == text));
+    let is_powerful =
+        |rule: &Json| powers.iter().any(|(what, may)| has(&rule["resources"], what) && has(&rule["verbs"], may));
+    let mut found = Vec::new();
+    for set in sets(&spec(EVERYTHING)) {
+        let objects = || set.objects.iter().map(|manifest| &manifest.object);
+        let is_granted = |binding: &Json| {
+            let role = objects().find(|role| {
+                role["kind"] == binding["roleRef"]["kind"] && role["metadata"]["name"] == binding["roleRef"]["name"]
+            });
+            role.and_then(|role| role["rules"].as_array()).is_some_and(|rules| rules.iter().any(is_powerful))
+        };
+        for pod in objects().map(|object| &object["spec"]["template"]["spec"]) {
+            let account = &pod["serviceAccountName"];
+            if objects().any(|binding| binding["subjects"][0]["name"] == *account && is_granted(binding)) {
+                assert_eq!(pod["nodeSelector"], json!({"node-role.kubernetes.io/control-plane": ""}), "{account}");
+                found.extend(account.as_str().map(str::to_owned));
+            }
+        }
+    }
+    found.sort();
+    assert_eq!(found, ["cert-manager", "cert-manager-cainjector", "cert-manager-webhook", "local-storage"]);
+}
+
+/// Each would stop `upgrade` and `reboot`.
+#[test]
+fn monitoring_and_logs_never_block_a_drain() {
+    let sets = sets(&spec(BOTH));
+    assert!(objects(&sets, "PodDisruptionBudget").is_empty());
+    assert!(objects(&sets, "Deployment").iter().all(|it| !it.to_string().contains("emptyDir")));
+}
+
+#[test]
+fn values_stay_text() {
+    let sets = sets(&spec(EVERYTHING));
+    let mail = &config(&sets, "alertmanager.yml")["receivers"][1]["email_configs"][0];
+    assert_eq!(mail["auth_username"], "a\": << b >> ${c} #d");
+    assert_eq!(mail["to"], r#"{{ "{" }}{{ "{" }}.a}}@example.com"#);
+    assert_eq!(config(&sets, "config.json")["nodePathMap"][0]["paths"], json!(["/srv/a"]));
+}
+
+#[test]
+fn optional_parts_follow_the_inventory() {
+    let has = |platform: &str, kind| objects(&sets(&spec(platform)), kind).len();
+    assert_eq!(
+        has("certificates.acme-email = 'a@example.com'", "ClusterIssuer"),
+        has("certificates = true", "ClusterIssuer") + 1
+    );
+    assert_eq!(has(BOTH, "ValidatingAdmissionPolicy"), 1);
+    assert_eq!(has("local-storage = true\nlogs = true", "ValidatingAdmissionPolicy"), 0, "nobody would get its alerts");
+    let worker = |more| format!("{BOTH}\n[[node]]\nname = 'b'\naddress = '10.0.0.2'\nrole = 'worker'\n{more}");
+    assert_eq!(has(&worker(""), "PersistentVolumeClaim"), 3);
+    assert_eq!(
+        has(&worker("taints = ['gpu:NoSchedule']"), "PersistentVolumeClaim"),
+        2,
+        "no room for a second Prometheus"
+    );
+}
+
+#[test]
+fn every_alert_links_to_its_section() {
+    let (page, sets) = (include_str!("../../../docs/alerts.md"), sets(&spec(BOTH)));
+    let mut names = Vec::new();
+    for file in ["alerts.yml", "intrusions.yml"] {
+        for rule in config(&sets, file)["groups"][0]["rules"].as_array().unwrap() {
+            let Some(name) = rule["alert"].as_str() else { continue };
+            let link = rule["annotations"]["runbook_url"].as_str().unwrap();
+            assert!(link.ends_with(&format!("docs/alerts.md#{}", name.to_lowercase())), "{link}");
+            names.push(name.to_owned());
+        }
+    }
+    assert_eq!(page.lines().filter_map(|line| line.strip_prefix("### ")).collect::<Vec<_>>(), names);
+}
+
+#[test]
+fn a_component_follows_the_entries_that_it_needs() {
+    let folder = tempfile::tempdir().unwrap();
+    let entry = |name: &str| {
+        let path = folder.path().join(format!("{name}.yaml"));
+        fs::write(&path, format!("apiVersion: v1\nkind: Namespace\nmetadata: {{name: {name}}}\n")).unwrap();
+        format!("[[platform.manifests]]\nname = '{name}'\npath = {path:?}\n")
+    };
+    let platform = "local-storage = true\nmonitoring = true\nlogs = { storage-class = 'fast', needs = 'csi' }";
+    let sets = sets(&spec(&format!("{platform}\n{}{}", entry("csi"), entry("web"))));
+    let shown = |set: &UserSet| set.needs.iter().fold(format!("{}:", set.name), |line, name| format!("{line} {name}"));
+    let wanted = [
+        "local-storage:",
+        "monitoring: local-storage",
+        "csi: local-storage monitoring",
+        "logs: local-storage csi",
+        "web: local-storage monitoring csi logs",
+    ];
+    assert_eq!(sets.iter().map(shown).collect::<Vec<_>>(), wanted);
+}
+
+#[test]
+fn files_go_only_into_the_secret() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("url");
+    let spec = spec(&format!("local-storage = true\nmonitoring.slack-url-file = {path:?}"));
+    assert!(complete(&spec).unwrap_err().report().contains("read `monitoring.slack-url-file` from"));
+    assert!(wrong_files(&spec).is_empty(), "another machine may have it");
+    for (text, why) in
+        [(" \n", "empty"), ("https://a/hunter2\nb", "more than one line"), ("'https://a/hunter2'", "no URL")]
+    {
+        fs::write(&path, text).unwrap();
+        let report = complete(&spec).unwrap_err().report();
+        assert!(report.contains(why) && !report.contains("hunter2") && wrong_files(&spec).len() == 1, "{report}");
+    }
+    fs::write(&path, "\u{feff}https://example.com/hunter2\r\n").unwrap();
+    assert!(!format!("{spec:?}{:?}", public(&spec).unwrap()).contains("hunter2"));
+    let secret = &objects(&read(&complete(&spec).unwrap(), &spec), "Secret")[0];
+    assert_eq!(secret["metadata"]["namespace"], "kube-monitoring");
+    assert_eq!(secret["data"], json!({"slack-url-file": BASE64_STANDARD.encode("https://example.com/hunter2")}));
+}

@@ -1,0 +1,72 @@
+//! The alerts that Alertmanager has.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::Deserialize;
+
+use super::http::{self, HttpError};
+use crate::model::server::Alert;
+use crate::transport::Tunnel;
+
+/// `status` must not hang with a node.
+const WITHIN: Duration = Duration::from_secs(10);
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Listed {
+    labels: BTreeMap<String, String>,
+    annotations: BTreeMap<String, String>,
+    starts_at: String,
+}
+
+/// The alerts that notify, critical ones first. `None` if there isn't even the heartbeat.
+///
+/// # Errors
+/// Alertmanager doesn't answer in time, or not with alerts.
+pub async fn firing(tunnel: &Tunnel) -> Result<Option<Vec<Alert>>, HttpError> {
+    let query = [("silenced", "false"), ("inhibited", "false")];
+    let asked = async { http::whole(http::get(tunnel, "/api/v2/alerts", &query).await?).await };
+    parse(&tokio::time::timeout(WITHIN, asked).await.map_err(|_| HttpError::Timeout(WITHIN))??)
+}
+
+fn parse(json: &[u8]) -> Result<Option<Vec<Alert>>, HttpError> {
+    let listed: Vec<Listed> = serde_json::from_slice(json).map_err(|why| HttpError::Unreadable(why.to_string()))?;
+    let alert = |Listed { mut labels, mut annotations, starts_at }| Alert {
+        name: labels.remove("alertname").unwrap_or_default(),
+        severity: labels.remove("severity").unwrap_or_default(),
+        summary: annotations.remove("summary").or_else(|| annotations.remove("description")).unwrap_or_default(),
+        since: starts_at,
+        runbook: annotations.remove("runbook_url"),
+        labels,
+    };
+    let mut alerts: Vec<Alert> = listed.into_iter().map(alert).collect();
+    if alerts.is_empty() {
+        return Ok(None);
+    }
+    alerts.retain(|alert| alert.name != "Heartbeat");
+    alerts.sort_by_key(|alert| (alert.severity != "critical", alert.name.clone(), alert.summary.clone()));
+    Ok(Some(alerts))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn critical_alerts_come_first_and_silence_is_not_health() {
+        let names = |all: &[(&str, &str)]| {
+            let listed = all.iter().map(|(name, severity)| {
+                json!({"labels": {"alertname": name, "severity": severity}, "annotations": {}, "startsAt": ""})
+            });
+            let parsed = parse(json!(listed.collect::<Vec<_>>()).to_string().as_bytes()).unwrap();
+            parsed.map(|alerts| alerts.into_iter().map(|alert| alert.name).collect::<String>())
+        };
+        assert_eq!(names(&[("A", "warning"), ("Heartbeat", "none"), ("B", "critical")]).unwrap(), "BA");
+        assert_eq!(names(&[("Heartbeat", "none")]).unwrap(), "");
+        assert_eq!(names(&[]), None);
+        assert!(parse(b"<html>").is_err());
+    }
+}

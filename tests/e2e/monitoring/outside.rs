@@ -1,0 +1,102 @@
+//! The receivers of alerts and logs, and the forwarded ports of `open`.
+
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::path::PathBuf;
+use std::process::{Child, Stdio};
+use std::time::Duration;
+
+use rcgen::{CertifiedKey, generate_simple_self_signed};
+use serde_json::Value;
+
+use crate::lab::{Lab, until};
+
+/// It's in every URL and token.
+pub const SECRET: &str = "hunter2";
+
+/// A program that ends when this is dropped.
+struct Process(Child);
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+pub struct Outside {
+    pub folder: PathBuf,
+    _server: Process,
+}
+
+impl Outside {
+    pub fn start(lab: &Lab) -> Self {
+        let folder = lab.folder().join("outside");
+        fs::create_dir(&folder).expect("a folder");
+        let write = |name: &str, text: &str| fs::write(folder.join(name), text).expect("written");
+        let CertifiedKey { cert, signing_key } = generate_simple_self_signed(["10.77.0.1".to_owned()]).unwrap();
+        write("server.crt", &cert.pem());
+        write("server.key", &signing_key.serialize_pem());
+        write("token", &format!("dt0c01.{SECRET}\n"));
+        for name in ["webhook", "slack", "heartbeat"] {
+            write(&format!("{name}-url"), &format!("http://10.77.0.1:9000/{name}/{SECRET}\n"));
+        }
+        let server = lab.command("python3").args(["-c", include_str!("receiver.py")]).arg(&folder).spawn();
+        Self { folder, _server: Process(server.expect("it starts")) }
+    }
+
+    /// What a receiver has got so far.
+    pub fn received(&self, name: &str) -> Vec<Value> {
+        let text = fs::read_to_string(self.folder.join(format!("{name}.jsonl"))).unwrap_or_default();
+        text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect()
+    }
+
+    /// All alerts of all notifications, each as `STATUS NAME: SUMMARY`.
+    pub fn alerts(&self) -> Vec<String> {
+        let line = |alert: &Value| {
+            let parts = [&alert["status"], &alert["labels"]["alertname"], &alert["annotations"]["summary"]];
+            let [status, name, summary] = parts.map(|part| part.as_str().unwrap_or_default());
+            format!("{status} {name}: {summary}")
+        };
+        self.received("webhook").iter().flat_map(|sent| sent["alerts"].as_array().unwrap()).map(line).collect()
+    }
+
+    /// Waits until alerts begin with each of these texts, and prints when they came.
+    pub fn expect(&self, wanted: &[&str]) {
+        let (began, mut left) = (std::time::Instant::now(), wanted.to_vec());
+        until(&format!("the receiver gets {wanted:?}"), Duration::from_secs(600), || {
+            let alerts = self.alerts();
+            for found in left.extract_if(.., |wanted| alerts.iter().any(|alert| alert.starts_with(*wanted))) {
+                eprintln!("{:4} s  {found}", began.elapsed().as_secs());
+            }
+            left.is_empty()
+        });
+    }
+}
+
+/// A running `kbootstrap open`.
+pub struct Page<'a> {
+    lab: &'a Lab,
+    pub url: String,
+    _program: Process,
+}
+
+impl<'a> Page<'a> {
+    pub fn open(lab: &'a Lab, page: &str) -> Self {
+        let mut command = lab.command(env!("CARGO_BIN_EXE_kbootstrap"));
+        command.args(["open", page, "--port", "0", "-f"]).arg(lab.inventory()).stdout(Stdio::piped());
+        let (mut program, mut url) = (Process(command.spawn().expect("it starts")), String::new());
+        BufReader::new(program.0.stdout.as_mut().expect("a pipe")).read_line(&mut url).expect("a line");
+        assert!(url.starts_with("http://localhost:"), "`open {page}` has failed");
+        Self { lab, url: url.trim_end().to_owned(), _program: program }
+    }
+
+    /// The series that Prometheus returns.
+    pub fn query(&self, expression: &str) -> Vec<Value> {
+        let (url, query) = (format!("{}api/v1/query", self.url), format!("query={expression}"));
+        let answer =
+            self.lab.run("curl", &["-sS", "--fail-with-body", "--noproxy", "*", "--data-urlencode", &query, &url]);
+        let answer: Value = serde_json::from_str(&answer.success()).expect("JSON");
+        answer["data"]["result"].as_array().expect("a vector").clone()
+    }
+}

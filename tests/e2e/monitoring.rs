@@ -91,7 +91,10 @@ fn every_query_has_data(lab: &Lab) {
 fn nothing_is_exposed(lab: &Lab) {
     let open =
         lab.root("cp1", "ss -Hltn | awk '$4 !~ /^127\\./ { sub(/.*:/, \"\", $4); print $4 }' | sort -un | xargs");
-    assert_eq!(open, "22 2379 2380 6443 10250 10256");
+    assert_eq!(
+        open, "22 2379 2380 6443 10250 10256 20244",
+        "sshd, etcd, the API, the kubelet, kube-proxy, kube-router"
+    );
     let ip = |namespace: &str, app: &str| {
         let first = "-o jsonpath='{.items[0].status.podIP}'";
         lab.kubectl("cp1", &format!("-n {namespace} get pods -l app.kubernetes.io/name={app} {first}")).success()

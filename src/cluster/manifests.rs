@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 
 use serde_json::Value;
 
-use super::changed;
+use super::{changed, network};
 use crate::{
     model::{
         cluster::ClusterSpec,
@@ -21,15 +21,22 @@ use crate::{
 
 /// Time limit for one set: its images are pulled, and its pods start.
 const LIMIT_S: u32 = 600;
+/// kbootstrap's own network has no webhooks to wait for.
+const OWN_LIMIT_S: u32 = 120;
 
 /// Fields that may contain passwords under any name. The last one is an annotation with a copy of the whole object.
 const PRIVATE: [&str; 5] = ["binaryData", "data", "env", "stringData", "io/last-applied-configuration"];
 
-/// Applies the user's pod network. Waiting for it, pruning it and reporting rejected manifests is left to [`judge`]: a failure
-/// here would stop all repairs of the cluster, and its pods may need nodes that haven't joined yet.
+/// Applies the pod network: kbootstrap's, or the user's. Waiting for the user's, pruning it and reporting rejected manifests is left
+/// to [`judge`]: a failure here would stop all repairs of the cluster, and its pods may need nodes that haven't joined yet.
 pub fn judge_network(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
-    let mut changes = Changes::new(live);
-    for set in spec.sets.iter().flatten() {
+    let own = network::sets(spec);
+    let states = network::states(&own, live);
+    let (sets, mut changes) = match &spec.sets {
+        Some(sets) if own.is_empty() => (sets, Changes::new(live)),
+        _ => (&own, Changes { there: &states, kind: "cluster.apply", limit_s: OWN_LIMIT_S, ..Changes::new(live) }),
+    };
+    for set in sets {
         let there = changes.there;
         let (lines, applied) =
             compare(set.objects.iter().filter(|it| is_early(set, it, there)), there, &mut changes.disrupts);
@@ -83,10 +90,11 @@ fn is_early(set: &UserSet, manifest: &Manifest, there: &LiveSets) -> bool {
 }
 
 fn change_of(set: &UserSet, applied: &[Value]) -> SetChange {
+    let marked = set.objects.iter().filter(|manifest| manifest.is_marked());
     SetChange {
         set: set.name.to_string(),
         yaml: render::documents(applied),
-        objects: set.objects.iter().map(|manifest| (manifest.name.clone(), manifest.digest().to_owned())).collect(),
+        objects: marked.map(|manifest| (manifest.name.clone(), manifest.digest().to_owned())).collect(),
         gone: Vec::new(),
         needs: set.needs.iter().map(ToString::to_string).collect(),
         finishes: true,
@@ -96,6 +104,9 @@ fn change_of(set: &UserSet, applied: &[Value]) -> SetChange {
 /// The changes of one step, with an op for each set.
 struct Changes<'a> {
     there: &'a LiveSets,
+    /// Of its ops.
+    kind: &'static str,
+    limit_s: u32,
     diff: Vec<String>,
     disrupts: Vec<String>,
     ops: Vec<Op>,
@@ -106,6 +117,8 @@ impl<'a> Changes<'a> {
         static NOTHING: LazyLock<LiveSets> = LazyLock::new(LiveSets::default);
         Self {
             there: live.map_or(&NOTHING, |live| &live.sets),
+            kind: "cluster.manifests",
+            limit_s: LIMIT_S,
             diff: Vec::new(),
             disrupts: Vec::new(),
             ops: Vec::new(),
@@ -123,7 +136,7 @@ impl<'a> Changes<'a> {
         self.diff.extend(lines);
         let finding = if rejected == 0 { Finding::Differences } else { Finding::Rejected(rejected) };
         let what = format!("{verb} {}", change.set);
-        self.ops.push(op::cluster("cluster.manifests", what, ClusterOp::ApplySet(change), LIMIT_S).found(finding));
+        self.ops.push(op::cluster(self.kind, what, ClusterOp::ApplySet(change), self.limit_s).found(finding));
     }
 
     fn verdict(self) -> Verdict {
@@ -140,7 +153,8 @@ fn compare<'a>(
     disrupts: &mut Vec<String>,
 ) -> (Vec<String>, Vec<Value>) {
     let (mut lines, mut applied) = (Vec::new(), Vec::new());
-    for Manifest { name, object, place } in manifests {
+    for manifest @ Manifest { name, object, place } in manifests {
+        let is_private = if manifest.is_marked() { is_private } else { |_: &Difference| false };
         match there.states.get(name) {
             Some(State::Same | State::Owned(_) | State::Unknown) => continue,
             None | Some(State::Absent) => lines.push(format!("+ {name}")),
@@ -346,6 +360,7 @@ mod tests {
         live.sets.states.insert(network.objects[1].name.clone(), State::Rejected("no".into()));
         live.sets.left.insert("shop".into(), vec![ObjectRef::of(&object("ConfigMap", "c")).unwrap()]);
         let mut spec = testing::spec();
+        spec.network.kind = crate::model::cluster::NetworkKind::None;
         spec.sets = Some(vec![network.clone()]);
         let early = testing::change(judge_network(&spec, Some(&live)));
         assert_eq!(early.diff, ["shop:", "+ ConfigMap/shop/a"]);

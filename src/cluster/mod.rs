@@ -11,7 +11,7 @@ pub use coredns::{spread as spread_coredns, spread_op};
 pub use manifests::notices;
 
 use crate::model::{
-    cluster::{ClusterSpec, NetworkKind},
+    cluster::ClusterSpec,
     live::{Cluster, Live, ObjectRef},
     op::ClusterOp,
     plan::Verdict,
@@ -35,8 +35,7 @@ pub fn judge_cluster(step: &Step, spec: &ClusterSpec, cluster: &Cluster, changes
     };
     let StepKind::Action(action) = &step.kind else { return Verdict::Satisfied };
     match action {
-        Action::Network if spec.network.kind == NetworkKind::None => manifests::judge_network(spec, live),
-        Action::Network => network::judge(spec, live),
+        Action::Network => manifests::judge_network(spec, live),
         Action::ClusterIdentity => identity(live),
         Action::ClusterConfig => config::judge(spec, live),
         Action::CorednsSpread => coredns::judge(spec, live),

@@ -1,40 +1,44 @@
-//! The pod network and the policy controller, from the manifests that come with kbootstrap.
+//! kbootstrap's own pod network and policy controller, as sets of manifests.
+//!
+//! Unlike other sets, every command repairs these. So they have no record and no marks, which only `up` could compare and prune.
 
 use serde_json::Value;
 
-use super::changed;
 use crate::{
     model::{
         cluster::ClusterSpec,
         live::{Live, ObjectRef},
-        op::ClusterOp,
-        plan::Verdict,
+        manifest::{LiveSets, Manifest, Phase, Place, State, UserSet},
         subset::differences,
     },
     render::network::manifests,
-    step::op,
 };
 
 pub fn objects(spec: &ClusterSpec) -> Vec<Value> {
     manifests(spec).into_iter().flat_map(|set| set.objects).collect()
 }
 
-/// One op per manifest set with a difference. It applies the whole set: applying unchanged objects changes nothing.
-pub fn judge(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
-    let (mut diff, mut ops) = (Vec::new(), Vec::new());
+/// Each needs those before it.
+pub fn sets(spec: &ClusterSpec) -> Vec<UserSet> {
+    let mut sets: Vec<UserSet> = Vec::new();
     for set in manifests(spec) {
-        let before = diff.len();
-        for object in &set.objects {
-            let Some(name) = ObjectRef::of(object) else { continue };
-            match live.and_then(|live| live.objects.get(&name)).and_then(Option::as_ref) {
-                None => diff.push(format!("+ {name}")),
-                Some(there) => diff.extend(changed(&name, &differences(object, there), |_| false)),
-            }
-        }
-        if diff.len() > before {
-            let call = ClusterOp::Apply { set: set.name.to_owned(), yaml: set.yaml() };
-            ops.push(op::cluster("cluster.apply", format!("apply {}", set.name), call, 120));
-        }
+        let place = Place { file: set.name.to_owned(), line: 0 };
+        let manifest = |object| Some(Manifest { name: ObjectRef::of(&object)?, object, place: place.clone() });
+        sets.push(UserSet {
+            name: set.name.parse().expect("a constant"),
+            phase: Phase::PodNetwork,
+            needs: sets.iter().map(|earlier| earlier.name.clone()).collect(),
+            objects: set.objects.into_iter().filter_map(manifest).collect(),
+        });
     }
-    if diff.is_empty() { Verdict::Satisfied } else { op::change(diff, ops) }
+    sets
+}
+
+/// How the objects that were read from the cluster compare with these sets.
+pub fn states(sets: &[UserSet], live: Option<&Live>) -> LiveSets {
+    let state = |Manifest { name, object, .. }: &Manifest| {
+        let found = differences(object, live?.objects.get(name)?.as_ref()?);
+        Some((name.clone(), if found.is_empty() { State::Same } else { State::Differs(found) }))
+    };
+    LiveSets { states: sets.iter().flat_map(|set| &set.objects).filter_map(state).collect(), ..LiveSets::default() }
 }

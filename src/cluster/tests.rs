@@ -96,7 +96,7 @@ fn new_kube_router_version_leaves_flannel_alone() {
     world.spec.network.kube_router = Some("v2.2.1".parse().unwrap());
     let all = change(verdict(&world, Action::Network, false));
     assert_eq!(all.ops.iter().map(|op| op.what.as_str()).collect::<Vec<_>>(), ["apply kube-router"]);
-    assert!(all.diff.len() == 1 && all.diff[0].contains("kube-router:v2.2.1"), "{:?}", all.diff);
+    assert!(all.diff.len() == 2 && all.diff[1].contains("kube-router:v2.2.1"), "{:?}", all.diff);
     assert_eq!(all.disrupts, None, "evicts no pods");
 }
 

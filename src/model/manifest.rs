@@ -120,6 +120,11 @@ impl Manifest {
         self
     }
 
+    /// All objects have the marks of their set, except those of kbootstrap's own pod network.
+    pub fn is_marked(&self) -> bool {
+        !self.digest().is_empty()
+    }
+
     /// The digest in the annotation.
     pub fn digest(&self) -> &str {
         self.object["metadata"]["annotations"][DIGEST].as_str().unwrap_or_default()
@@ -255,7 +260,7 @@ pub struct SetChange {
     pub set: String,
     /// New and changed objects, as YAML documents.
     pub yaml: String,
-    /// All objects of the set, with the digests of their manifests.
+    /// All objects of the set that are recorded, with the digests of their manifests.
     pub objects: BTreeMap<ObjectRef, String>,
     /// Objects to delete.
     pub gone: Vec<ObjectRef>,

@@ -1,4 +1,4 @@
-//! Changes a set of the user's manifests.
+//! Changes a set of manifests.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,6 +26,9 @@ pub(super) async fn apply(
     mut waiting: Waiting<'_>,
 ) -> Result<Vec<String>, ActionError> {
     let SetChange { set, yaml, objects, gone, finishes, .. } = change;
+    if objects.is_empty() && !finishes {
+        return apply::apply(session, set, yaml, until, &mut waiting).await;
+    }
     let created = session.call(move |client| async move { created(&client, set, objects).await }).await;
     let created = created.map_err(ActionError::of(format!("read what {set} consists of")))?;
     let mut all = Record { objects: created, finished: false };

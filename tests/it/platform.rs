@@ -1,6 +1,6 @@
 //! Components of the platform, without a cluster.
 
-use std::fs;
+use std::{fs, process::Command};
 
 use crate::kbootstrap::run_in;
 
@@ -13,4 +13,20 @@ fn components_are_exported_to_folders() {
     assert!(shown.starts_with("exit 0\n") && shown.contains("Wrote git/metrics-server"), "{shown}");
     let yaml = fs::read_to_string(folder.path().join("git/metrics-server/objects.yaml")).unwrap();
     assert!(yaml.contains("kind: APIService"), "{yaml}");
+}
+
+/// With Debian's promtool. The lab shows what real faults do; this has those that take hours, and what must not fire.
+#[test]
+fn alerts_fire_for_their_faults() {
+    let folder = tempfile::tempdir().unwrap();
+    let platform = "[platform]\nlocal-storage = true\nlogs = true\nmonitoring = true\n";
+    let inventory = format!("{}\n{platform}", include_str!("fixtures/valid/smallest.toml"));
+    fs::write(folder.path().join("kbootstrap.toml"), inventory).unwrap();
+    let shown = run_in(folder.path(), &["platform", "show", "monitoring"], &[]);
+    let rules = shown.split_once("  alerts.yml: |\n").and_then(|(_, rest)| rest.split_once("\n---\n")).expect(&shown).0;
+    fs::write(folder.path().join("alerts.yml"), rules).unwrap();
+    fs::write(folder.path().join("test.yml"), include_str!("platform/alerts.yml")).unwrap();
+    let ended = Command::new("promtool").args(["test", "rules", "test.yml"]).current_dir(&folder).output();
+    let ended = ended.expect("promtool is installed: `tests/run it` does that");
+    assert!(ended.status.success(), "{}", String::from_utf8_lossy(&[ended.stdout, ended.stderr].concat()));
 }

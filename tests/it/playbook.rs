@@ -23,7 +23,8 @@ fn show_json() {
 fn show_the_source() {
     let shown = run(&["playbook", "show", "--source"]);
     let text = shown.strip_prefix("exit 0\n--- stdout\n").expect("a text");
-    assert_eq!(text, std::fs::read_to_string(folder().join("../../playbooks/up.toml")).expect("the playbook"));
+    let read = |file| std::fs::read_to_string(folder().join("../../playbooks").join(file)).expect(file);
+    assert_eq!(text, read("up.toml") + &read("platform/monitoring/steps.toml"));
 }
 
 #[test]

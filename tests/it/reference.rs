@@ -5,7 +5,10 @@ use std::fs;
 use clap::{Command, CommandFactory};
 use kbootstrap::{
     cli::Cli,
-    inventory::keys::{KEYS, header},
+    inventory::{
+        catalogue,
+        keys::{KEYS, header},
+    },
 };
 use similar::TextDiff;
 
@@ -65,7 +68,10 @@ cluster. Keys without a default are required. [`inventory/full.toml`](../../inve
 "
     .to_owned();
     let mut last = "";
-    for key in KEYS {
+    // Components, and then their settings.
+    let (components, settings): (Vec<_>, Vec<_>) =
+        catalogue::keys().iter().partition(|key| key.path.matches('.').count() == 1);
+    for key in KEYS.iter().chain(components).chain(settings) {
         let (table, name) = key.path.rsplit_once('.').expect("every key is in a table");
         if table != last {
             page += &format!("\n## `{}`\n\n", header(table));

@@ -143,7 +143,7 @@ fn faults_fire_and_resolve(lab: &Lab, outside: &Outside) {
     assert!(status.contains("ALERT NodeDown (critical)\n      cp1 isn't ready"), "{status}");
     assert!(status.contains("what to do: docs/alerts.md#nodedown"), "{status}");
     for name in ["slack", "mail"] {
-        until(name, MINUTES, || json!(outside.received(name)).to_string().contains("The etcd member on cp2"));
+        until(name, MINUTES, || json!(outside.received(name)).to_string().contains("EtcdMemberDown is firing"));
     }
     lab.unfill("cp2");
     lab.root("cp1", "systemctl start kubelet");

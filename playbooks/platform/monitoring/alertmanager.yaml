@@ -64,6 +64,8 @@ spec:
             - --cluster.peer=alertmanager.kube-monitoring.svc:9094
             - --cluster.label=kube-monitoring
             - --cluster.reconnect-timeout=5m
+            # Until it has found the other one and got all alerts, it would repeat notifications, or call alerts resolved.
+            - --dispatch.start-delay=70s
             - --web.external-url=http://localhost:9093
           env:
             - name: POD_IP

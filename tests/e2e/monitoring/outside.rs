@@ -65,6 +65,7 @@ impl Outside {
     pub fn expect(&self, wanted: &[&str]) {
         let (began, mut left) = (std::time::Instant::now(), wanted.to_vec());
         until(&format!("the receiver gets {wanted:?}"), Duration::from_secs(600), || {
+            std::thread::sleep(Duration::from_secs(1));
             let alerts = self.alerts();
             for found in left.extract_if(.., |wanted| alerts.iter().any(|alert| alert.starts_with(*wanted))) {
                 eprintln!("{:4} s  {found}", began.elapsed().as_secs());

@@ -129,7 +129,7 @@ fn only_the_heartbeat_fires_in_an_upgrade(lab: &Lab, outside: &Outside) {
 
 fn faults_fire_and_resolve(lab: &Lab, outside: &Outside) {
     lab.root("cp1", "systemctl stop kubelet");
-    lab.root("cp2", "systemctl stop kbootstrap-etcd; systemctl start kube-backup.service || :");
+    lab.root("cp2", "systemctl stop kbootstrap-etcd; systemctl restart kube-backup.service || :");
     lab.fill("cp2");
     let alerts = [
         "NodeDown: cp1 ",

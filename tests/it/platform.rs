@@ -1,6 +1,6 @@
 //! Components of the platform, without a cluster.
 
-use std::{fs, process::Command};
+use std::{env, fs, process::Command};
 
 use crate::kbootstrap::run_in;
 
@@ -26,7 +26,8 @@ fn alerts_fire_for_their_faults() {
     let rules = shown.split_once("  alerts.yml: |\n").and_then(|(_, rest)| rest.split_once("\n---\n")).expect(&shown).0;
     fs::write(folder.path().join("alerts.yml"), rules).unwrap();
     fs::write(folder.path().join("test.yml"), include_str!("platform/alerts.yml")).unwrap();
-    let ended = Command::new("promtool").args(["test", "rules", "test.yml"]).current_dir(&folder).output();
+    let promtool = env::var_os("KBOOTSTRAP_TEST_PROMTOOL").unwrap_or_else(|| "promtool".into());
+    let ended = Command::new(promtool).args(["test", "rules", "test.yml"]).current_dir(&folder).output();
     let ended = ended.expect("promtool is installed: `tests/run it` does that");
     assert!(ended.status.success(), "{}", String::from_utf8_lossy(&[ended.stdout, ended.stderr].concat()));
 }

@@ -71,7 +71,7 @@ impl Deref for Inventory {
 
 impl Inventory {
     /// The file on the command line.
-    fn named(&self) -> Option<&Path> {
+    pub fn named(&self) -> Option<&Path> {
         self.inventory.as_deref().or(self.option.file.as_deref())
     }
 

@@ -35,7 +35,7 @@ use crate::{
     node::{certificates, etcd_takeover},
     plan::{convert, damage::Members, expiry, layout, repair::FULL},
     render::images,
-    transport::Reuse,
+    transport::{Connector, Reuse},
     ui::{self, ClusterState, EtcdStatus, Live as Screen, NodeState, NodeStatus, Status as Shown, print},
 };
 

@@ -50,6 +50,8 @@ struct Need {
     component: SetName,
     /// A setting that makes it optional.
     unless: Option<String>,
+    /// A value of that setting which doesn't.
+    except: Option<String>,
 }
 
 /// All components, by name.
@@ -133,10 +135,11 @@ impl Offer {
             }
             setting.read(name, value, places, &mut component);
         }
-        for Need { component: needed, unless } in &self.needs {
+        for Need { component: needed, unless, except } in &self.needs {
+            let other = unless.as_deref().and_then(|setting| values.get(setting));
             if wanted.contains(&needed.as_str()) {
                 component.needs.push(needed.clone());
-            } else if !unless.as_deref().is_some_and(|setting| values.contains_key(setting)) {
+            } else if other.is_none_or(|value| except.is_some() && value.as_text() == except.as_deref()) {
                 let or =
                     unless.as_ref().map(|setting| format!(", or set `{}.{setting}`", self.name)).unwrap_or_default();
                 let why = Invalid::new(format!("it needs the component {needed}"));
@@ -250,6 +253,7 @@ mod tests {
         let alone = components("logs = true").unwrap_err();
         assert!(alone.contains("add `local-storage = true` to [platform], or set `logs.storage-class`"), "{alone}");
         assert!(components("logs.storage-class = 'fast'").is_ok());
+        assert!(components("logs.storage-class = 'local'").is_err());
         let after = |entry: &str| {
             components(&format!(
                 "logs = {{ storage-class = 'fast', needs = 'csi' }}\n[[platform.manifests]]\npath = 'a'\n{entry}"

@@ -105,4 +105,7 @@ pub trait Connector: Send + Sync {
     /// # Errors
     /// The node is unreachable, its host key isn't known, no key was accepted, or a stage timed out.
     fn connect<'a>(&'a self, target: &'a SshTarget) -> Attempt<'a, Arc<dyn Effect>>;
+
+    /// Makes sure that the next connection to a node that didn't answer is a new one.
+    fn close(&self, _node: &str) {}
 }

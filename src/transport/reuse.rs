@@ -18,14 +18,13 @@ impl Reuse {
     pub fn new(connector: Arc<dyn Connector>) -> Self {
         Self { connector, open: Mutex::default() }
     }
-
-    /// Closes the connection to a node that didn't answer. The next use opens a new one.
-    pub fn close(&self, node: &str) {
-        self.open.lock().expect("the mutex is never poisoned").remove(node);
-    }
 }
 
 impl Connector for Reuse {
+    fn close(&self, node: &str) {
+        self.open.lock().expect("the mutex is never poisoned").remove(node);
+    }
+
     fn connect<'a>(&'a self, target: &'a SshTarget) -> Attempt<'a, Arc<dyn Effect>> {
         Box::pin(async move {
             let open = self.open.lock().expect("the mutex is never poisoned").get(&target.node).cloned();

@@ -31,3 +31,19 @@ fn alerts_fire_for_their_faults() {
     let ended = ended.expect("promtool is installed: `tests/run it` does that");
     assert!(ended.status.success(), "{}", String::from_utf8_lossy(&[ended.stdout, ended.stderr].concat()));
 }
+
+#[test]
+fn images_are_those_of_the_inventory_if_it_can_be_used() {
+    let folder = tempfile::tempdir().unwrap();
+    let inventory = include_str!("fixtures/valid/smallest.toml");
+    for (text, has_flannel) in [(format!("{inventory}\n[network]\nkind = \"routed\"\n"), false), ("[".to_owned(), true)]
+    {
+        fs::write(folder.path().join("kbootstrap.toml"), text).unwrap();
+        let shown = run_in(folder.path(), &["platform", "images"], &[]);
+        assert!(
+            shown.starts_with("exit 0\n") && shown.contains("/kube-apiserver:") && shown.contains("/prometheus:"),
+            "{shown}"
+        );
+        assert_eq!(shown.contains("/flannel:"), has_flannel, "{shown}");
+    }
+}

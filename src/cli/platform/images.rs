@@ -25,7 +25,17 @@ pub struct Images {
 
 impl Images {
     pub fn run(&self, output: &Output) -> Result<(), Failure> {
-        let all = artifacts::of(self.inventory.spec_if_any()?);
+        let spec = match self.inventory.spec_if_any() {
+            // Scripts call this in any folder.
+            Err(_) if self.inventory.named().is_none() => {
+                output.warn(
+                    "the inventory can't be used (see `kbootstrap check`), so these are the images for the defaults",
+                );
+                None
+            }
+            spec => spec?,
+        };
+        let all = artifacts::of(spec);
         let lines: String = match (output.format(), self.downloads) {
             (Format::Json, _) => return output.document(&ui::json::images(&all)),
             (Format::Human, true) => all.downloads.iter().map(|it| format!("{}  {}\n", it.sha256, it.url)).collect(),

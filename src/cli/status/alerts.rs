@@ -34,7 +34,10 @@ async fn read(access: &Access, seen: &ControlPlanes) -> Result<Vec<Alert>, Strin
         why = match firing(&servers::tunnel(access, Server::ALERTMANAGER, &replica)).await {
             Ok(Some(alerts)) => return Ok(alerts),
             Ok(None) => "Alertmanager has no heartbeat from Prometheus, which takes a minute after a start".to_owned(),
-            Err(why) => format!("can't ask Alertmanager on {}: {why}", replica.node),
+            Err(why) => {
+                access.connector.close(replica.node.as_str());
+                format!("can't ask Alertmanager on {}: {why}", replica.node)
+            }
         };
     }
     Err(why)

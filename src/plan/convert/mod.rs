@@ -31,6 +31,7 @@ use crate::{
     model::{
         believed,
         cluster::ClusterSpec,
+        component::MONITORING,
         etcd::EtcdLayout,
         live::{Cluster, Live},
         name::NodeName,
@@ -236,7 +237,12 @@ impl Conversion<'_> {
         let verdict = match self.input.observations.get(&node.name) {
             Some(Observation::Seen(seen)) => {
                 let input = with(self.input, self.end);
-                node::judge(step, &Basis::of(&input).context(node, seen))
+                let basis = Basis::of(&input);
+                let context = basis.context(node, seen);
+                // Prometheus finds the member by a label.
+                let labels = self.step(node, Action::NodeLabels).filter(|_| self.end.has_component(MONITORING));
+                let judged = |step| super::build::item(step, node::judge(step, &context));
+                return [step].into_iter().chain(labels).map(judged).collect();
             }
             Some(Observation::Unknown { error, .. }) => op::refused(
                 format!("the state of {} is unknown, which should become etcd's witness: {error}", node.name),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::Deserialize;
+use serde_json::Value;
 
 use super::http::{self, HttpError};
 use crate::model::server::Alert;
@@ -18,21 +19,21 @@ struct Listed {
     labels: BTreeMap<String, String>,
     annotations: BTreeMap<String, String>,
     starts_at: String,
+    status: Value,
 }
 
-/// The alerts that notify, critical ones first. `None` if there isn't even the heartbeat.
+/// The alerts that notify, critical ones first. `None` without the heartbeat: then no Prometheus sends any.
 ///
 /// # Errors
 /// Alertmanager doesn't answer in time, or not with alerts.
 pub async fn firing(tunnel: &Tunnel) -> Result<Option<Vec<Alert>>, HttpError> {
-    let query = [("silenced", "false"), ("inhibited", "false")];
-    let asked = async { http::whole(http::get(tunnel, "/api/v2/alerts", &query).await?).await };
+    let asked = async { http::whole(http::get(tunnel, "/api/v2/alerts", &[]).await?).await };
     parse(&tokio::time::timeout(WITHIN, asked).await.map_err(|_| HttpError::Timeout(WITHIN))??)
 }
 
 fn parse(json: &[u8]) -> Result<Option<Vec<Alert>>, HttpError> {
     let listed: Vec<Listed> = serde_json::from_slice(json).map_err(|why| HttpError::Unreadable(why.to_string()))?;
-    let alert = |Listed { mut labels, mut annotations, starts_at }| Alert {
+    let alert = |Listed { mut labels, mut annotations, starts_at, .. }| Alert {
         name: labels.remove("alertname").unwrap_or_default(),
         severity: labels.remove("severity").unwrap_or_default(),
         summary: annotations.remove("summary").or_else(|| annotations.remove("description")).unwrap_or_default(),
@@ -40,11 +41,12 @@ fn parse(json: &[u8]) -> Result<Option<Vec<Alert>>, HttpError> {
         runbook: annotations.remove("runbook_url"),
         labels,
     };
-    let mut alerts: Vec<Alert> = listed.into_iter().map(alert).collect();
-    if alerts.is_empty() {
+    let is_heartbeat = |it: &Listed| it.labels.get("alertname").is_some_and(|name| name == "Heartbeat");
+    if !listed.iter().any(is_heartbeat) {
         return Ok(None);
     }
-    alerts.retain(|alert| alert.name != "Heartbeat");
+    let notifies = |it: &Listed| !is_heartbeat(it) && it.status["state"] != "suppressed";
+    let mut alerts: Vec<Alert> = listed.into_iter().filter(notifies).map(alert).collect();
     alerts.sort_by_key(|alert| (alert.severity != "critical", alert.name.clone(), alert.summary.clone()));
     Ok(Some(alerts))
 }
@@ -59,14 +61,16 @@ mod tests {
     fn critical_alerts_come_first_and_silence_is_not_health() {
         let names = |all: &[(&str, &str)]| {
             let listed = all.iter().map(|(name, severity)| {
-                json!({"labels": {"alertname": name, "severity": severity}, "annotations": {}, "startsAt": ""})
+                let labels = json!({"alertname": name, "severity": severity});
+                let state = if *severity == "silenced" { "suppressed" } else { "active" };
+                json!({"labels": labels, "annotations": {}, "startsAt": "", "status": {"state": state}})
             });
             let parsed = parse(json!(listed.collect::<Vec<_>>()).to_string().as_bytes()).unwrap();
             parsed.map(|alerts| alerts.into_iter().map(|alert| alert.name).collect::<String>())
         };
         assert_eq!(names(&[("A", "warning"), ("Heartbeat", "none"), ("B", "critical")]).unwrap(), "BA");
-        assert_eq!(names(&[("Heartbeat", "none")]).unwrap(), "");
-        assert_eq!(names(&[]), None);
+        assert_eq!(names(&[("Heartbeat", "silenced"), ("A", "silenced")]).unwrap(), "");
+        assert_eq!(names(&[("A", "warning")]), None);
         assert!(parse(b"<html>").is_err());
     }
 }

@@ -1,5 +1,9 @@
 //! Searches in VictoriaLogs.
 
+use std::io::{self, Read, Seek, Write};
+
+use bytes::Bytes;
+use futures::stream::{BoxStream, StreamExt, TryStreamExt};
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
 
@@ -18,9 +22,9 @@ pub struct Search<'a> {
     pub follow: bool,
 }
 
-/// The results of a search, as they arrive.
+/// The results of a search.
 pub struct Rows {
-    body: Incoming,
+    body: Pieces,
     rest: Vec<u8>,
 }
 
@@ -33,8 +37,33 @@ impl Search<'_> {
         query.extend(self.since.map(|since| (if self.follow { "start_offset" } else { "start" }, since)));
         query.extend((!self.follow && self.limit > 0).then_some(("limit", limit.as_str())));
         let path = if self.follow { "/select/logsql/tail" } else { "/select/logsql/query" };
-        Ok(Rows { body: http::get(tunnel, path, &query).await?, rest: Vec::new() })
+        let body = pieces(http::get(tunnel, path, &query).await?);
+        Ok(Rows { body: if self.follow { body } else { saved(body).await? }, rest: Vec::new() })
     }
+}
+
+type Pieces = BoxStream<'static, Result<Bytes, HttpError>>;
+
+fn pieces(body: Incoming) -> Pieces {
+    body.into_data_stream().map_err(HttpError::from).boxed()
+}
+
+/// Takes the whole answer into a file first. The SSH stream can't be slowed down, and would end if a pager stops reading.
+async fn saved(mut body: Pieces) -> Result<Pieces, HttpError> {
+    let failed = |why: io::Error| HttpError::Unreadable(format!("temporary file: {why}"));
+    let mut file = tempfile::tempfile().map_err(failed)?;
+    while let Some(piece) = body.try_next().await? {
+        file.write_all(&piece).map_err(failed)?;
+    }
+    file.rewind().map_err(failed)?;
+    let read = std::iter::from_fn(move || {
+        let mut piece = Vec::new();
+        match (&file).take(64 << 10).read_to_end(&mut piece) {
+            Ok(0) => None,
+            read => Some(read.map(|_| piece.into()).map_err(failed)),
+        }
+    });
+    Ok(futures::stream::iter(read).boxed())
 }
 
 impl Rows {
@@ -43,8 +72,8 @@ impl Rows {
     /// # Errors
     /// The answer was cut off, or a line of it isn't a row.
     pub async fn next(&mut self) -> Result<Option<Vec<LogRow>>, HttpError> {
-        match self.body.frame().await.transpose()? {
-            Some(frame) => self.rest.extend(frame.data_ref().into_iter().flatten()),
+        match self.body.try_next().await? {
+            Some(piece) => self.rest.extend_from_slice(&piece),
             None if self.rest.is_empty() => return Ok(None),
             None => self.rest.push(b'\n'),
         }

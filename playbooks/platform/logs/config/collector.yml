@@ -156,7 +156,6 @@ service:
       exporters: << ["otlp_http/store"] + (["otlp_http/forward"] if forward else []) >>
   telemetry:
     logs:
-      level: warn
       disable_stacktrace: true
     metrics:
       readers:

@@ -28,7 +28,9 @@ impl Walk<'_> {
         for (op, (call, change)) in item.verdict.ops().iter().filter_map(|op| Some((op, set_of(op)?))) {
             let needed = change.needs.iter().find(|name| missing.contains(name));
             if let (Some(needed), Some(first)) = (needed, &mut first) {
-                first.stderr.push(format!("skipped: {}, because it needs {needed} (see `needs`)", op.what));
+                // The order of kbootstrap's own network is fixed.
+                let key = if op.kind == "cluster.apply" { "" } else { " (see `needs`)" };
+                first.stderr.push(format!("skipped: {}, because it needs {needed}{key}", op.what));
             } else {
                 match (self.cluster_op(item, op, call).await, &mut first) {
                     (Ok(()), _) => continue,

@@ -83,7 +83,10 @@ fn drift_is_reported_and_only_its_set_is_applied() {
     let name = name.to_string();
     object.as_mut().unwrap()["spec"]["template"]["spec"]["hostNetwork"] = false.into();
     let drift = change(verdict(&world, Action::Network, false));
-    assert_eq!(drift.diff, [format!("~ {name} spec.template.spec.hostNetwork: found false, wanted true")]);
+    assert_eq!(
+        drift.diff,
+        ["kube-router:", &format!("~ {name} spec.template.spec.hostNetwork: found false, wanted true")]
+    );
     assert_eq!(drift.ops.len(), 1);
     let first = world.live_mut().objects.keys().next().unwrap().clone();
     world.live_mut().objects.insert(first.clone(), None);

@@ -318,7 +318,7 @@ async fn manifests_are_applied_although_a_control_plane_failed() {
         let change = Changes { diff: Vec::new(), ops: vec![op], disrupts: None };
         Item { waits: vec![gate], ..item(step, Verdict::Change(change)) }
     };
-    let set = SetChange::default();
+    let set = SetChange { finishes: true, ..SetChange::default() };
     let turn = Gate::Turn("cp1".parse().unwrap());
     let mut plan = changes(&["cp1"]);
     plan.chains[0].items[0].opens.add(turn.clone());
@@ -343,8 +343,8 @@ async fn manifests_are_applied_although_a_control_plane_failed() {
 #[tokio::test]
 async fn a_failed_set_stops_only_those_that_need_it() {
     let apply = |(set, needs): (&str, &[&str])| {
-        let change =
-            SetChange { set: set.into(), needs: needs.iter().map(|it| (*it).into()).collect(), ..SetChange::default() };
+        let needs = needs.iter().map(|it| (*it).into()).collect();
+        let change = SetChange { set: set.into(), needs, finishes: true, ..SetChange::default() };
         Op::new("test", set, Work::Cluster(ClusterOp::ApplySet(change)), 1)
     };
     let ops = [("db", &[][..]), ("api", &["db"]), ("web", &["api"]), ("logs", &["unchanged"])].map(apply).into();

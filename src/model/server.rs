@@ -52,7 +52,7 @@ pub struct Replica {
     pub ip: IpAddr,
 }
 
-/// An alert that fires, and that nobody has silenced.
+/// An alert that fires.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Alert {
     pub name: String,
@@ -61,6 +61,7 @@ pub struct Alert {
     /// In RFC 3339.
     pub since: String,
     pub runbook: Option<String>,
+    pub silenced: bool,
     pub labels: BTreeMap<String, String>,
 }
 

@@ -34,7 +34,8 @@ fn line(row: &LogRow, paint: Paint) -> String {
         Some(_) => {
             let kind = joined(&["audit.resource", "audit.subresource"], "/");
             let object = joined(&["audit.namespace", "audit.name"], "/");
-            let parts = [joined(&["audit.user", "audit.verb"], " "), kind, object, joined(&["audit.code"], "")];
+            let who = if field("audit.user").is_some() { "audit.user" } else { "audit.ip" };
+            let parts = [joined(&[who, "audit.verb"], " "), kind, object, joined(&["audit.code"], "")];
             parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
         }
         None => message.to_owned(),

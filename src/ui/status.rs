@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::{Paint, indented, print, table};
+use super::{Paint, counted, indented, print, table};
 use crate::{
     api::ops::Condition,
     model::{plan::Notice, server::Alert},
@@ -153,7 +153,12 @@ const ALIKE: usize = 5;
 
 fn alerts(status: &Status, paint: Paint) -> String {
     let Some(alerts) = &status.alerts else { return String::new() };
-    let mut text = if alerts.is_empty() { "No alerts are firing.\n".to_owned() } else { String::new() };
+    let (silenced, alerts): (Vec<&Alert>, Vec<&Alert>) = alerts.iter().partition(|alert| alert.silenced);
+    let mut text = match silenced.len() {
+        0 if alerts.is_empty() => "No alerts are firing.\n".to_owned(),
+        0 => String::new(),
+        count => format!("Silenced: {}. See `kbootstrap open alerts`.\n", counted(count, "alert")),
+    };
     for alike in alerts.chunk_by(|a, b| (&a.name, &a.severity) == (&b.name, &b.severity)) {
         let Alert { name, severity, runbook, .. } = &alike[0];
         let mark = if severity == "critical" { paint.red("ALERT") } else { paint.yellow("ALERT") };
@@ -199,6 +204,18 @@ fn etcd(etcd: &EtcdStatus) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn silenced_alerts_are_counted() {
+        let shown = |silenced| {
+            let text = |text: &str| text.to_owned();
+            let (name, severity, summary, since) = (text("A"), text("warning"), text("b\nok"), text(""));
+            let alert = Alert { name, severity, summary, since, runbook: None, silenced, labels: Default::default() };
+            alerts(&Status { alerts: Some(vec![alert]), ..Status::default() }, Paint { colour: false })
+        };
+        assert_eq!(shown(false), "ALERT A (warning)\n      b\n      ok\n");
+        assert_eq!(shown(true), "Silenced: 1 alert. See `kbootstrap open alerts`.\n");
+    }
 
     #[test]
     fn table_with_conditions() {

@@ -23,7 +23,7 @@ pub async fn add(shown: &mut Status, access: &Access, seen: &ControlPlanes) {
         Err(why) => shown.warnings.push(Notice {
             node: None,
             text: format!("alerts are unknown: {why}"),
-            hint: Some(format!("check `kubectl -n {} get pods`", Server::ALERTMANAGER.namespace)),
+            hint: Some("`kbootstrap open alerts` also works without the API".to_owned()),
         }),
     }
 }

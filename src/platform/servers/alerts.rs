@@ -22,7 +22,7 @@ struct Listed {
     status: Value,
 }
 
-/// The alerts that notify, critical ones first. `None` without the heartbeat: then no Prometheus sends any.
+/// The alerts that no other one explains, critical ones first. `None` without the heartbeat: then no Prometheus sends any.
 ///
 /// # Errors
 /// Alertmanager doesn't answer in time, or not with alerts.
@@ -33,7 +33,8 @@ pub async fn firing(tunnel: &Tunnel) -> Result<Option<Vec<Alert>>, HttpError> {
 
 fn parse(json: &[u8]) -> Result<Option<Vec<Alert>>, HttpError> {
     let listed: Vec<Listed> = serde_json::from_slice(json).map_err(|why| HttpError::Unreadable(why.to_string()))?;
-    let alert = |Listed { mut labels, mut annotations, starts_at, .. }| Alert {
+    let alert = |Listed { mut labels, mut annotations, starts_at, status }| Alert {
+        silenced: status["silencedBy"][0].is_string(),
         name: labels.remove("alertname").unwrap_or_default(),
         severity: labels.remove("severity").unwrap_or_default(),
         summary: annotations.remove("summary").or_else(|| annotations.remove("description")).unwrap_or_default(),
@@ -45,8 +46,8 @@ fn parse(json: &[u8]) -> Result<Option<Vec<Alert>>, HttpError> {
     if !listed.iter().any(is_heartbeat) {
         return Ok(None);
     }
-    let notifies = |it: &Listed| !is_heartbeat(it) && it.status["state"] != "suppressed";
-    let mut alerts: Vec<Alert> = listed.into_iter().filter(notifies).map(alert).collect();
+    let matters = |it: &Listed| !is_heartbeat(it) && it.status["inhibitedBy"][0].is_null();
+    let mut alerts: Vec<Alert> = listed.into_iter().filter(matters).map(alert).collect();
     alerts.sort_by_key(|alert| (alert.severity != "critical", alert.name.clone(), alert.summary.clone()));
     Ok(Some(alerts))
 }
@@ -62,14 +63,14 @@ mod tests {
         let names = |all: &[(&str, &str)]| {
             let listed = all.iter().map(|(name, severity)| {
                 let labels = json!({"alertname": name, "severity": severity});
-                let state = if *severity == "silenced" { "suppressed" } else { "active" };
-                json!({"labels": labels, "annotations": {}, "startsAt": "", "status": {"state": state}})
+                let by = if *severity == "inhibited" { json!(["a"]) } else { json!([]) };
+                json!({"labels": labels, "annotations": {}, "startsAt": "", "status": {"inhibitedBy": by}})
             });
             let parsed = parse(json!(listed.collect::<Vec<_>>()).to_string().as_bytes()).unwrap();
             parsed.map(|alerts| alerts.into_iter().map(|alert| alert.name).collect::<String>())
         };
         assert_eq!(names(&[("A", "warning"), ("Heartbeat", "none"), ("B", "critical")]).unwrap(), "BA");
-        assert_eq!(names(&[("Heartbeat", "silenced"), ("A", "silenced")]).unwrap(), "");
+        assert_eq!(names(&[("Heartbeat", "inhibited"), ("A", "inhibited")]).unwrap(), "");
         assert_eq!(names(&[("A", "warning")]), None);
         assert!(parse(b"<html>").is_err());
     }

@@ -180,13 +180,7 @@ impl Fleet<'_> {
 
     /// Things that don't belong to kbootstrap survive the removal of a node. `force` ignores PodDisruptionBudgets.
     pub fn removed_worker_keeps_files_of_others(&self) {
-        let put = "sudo iptables -I INPUT -p tcp --dport 4711 -m comment --comment 'not KUBE-FORWARD' -j ACCEPT; \
-                   sudo iptables -N MINE; sudo iptables -A FORWARD -j MINE; \
-                   image=$(sudo ctr -n k8s.io images ls -q | grep pause: | head -n 1); \
-                   sudo ctr -n k8s.io images export /tmp/pause.tar $image && sudo ctr -n mine images import /tmp/pause.tar && \
-                   sudo ctr -n mine run -d $image mine; \
-                   echo mine | sudo tee /etc/cni/net.d/99-mine.conf.off /etc/sysctl.d/50-mine.conf > /dev/null";
-        self.lab.ssh("w1", put).success();
+        self.lab.root("w1", include_str!("nodes/of_others.sh"));
         let began = Instant::now();
         let force =
             ["node", "remove", &self.inventory, "w1", "--yes", "--drain-timeout", "5s", "--on-blocked", "force"];

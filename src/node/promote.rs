@@ -56,7 +56,7 @@ mod tests {
     use super::*;
     use crate::{
         pki::SharedPath,
-        step::testing::{World, change, kinds, script},
+        step::testing::{World, change, kinds, programs, script, sh_with},
     };
 
     #[test]
@@ -68,6 +68,26 @@ mod tests {
         for (world, node) in [(&world, "cp1"), (&world, "w1"), (&World::live("cp2"), "cp2")] {
             assert!(matches!(world.judge(node, judge), Verdict::Satisfied), "{node}");
         }
+    }
+
+    #[test]
+    fn late_answer_of_etcd_does_not_fail_the_join() {
+        let join = |error: &str| {
+            let folder = tempfile::tempdir().unwrap();
+            let kubeadm = format!(
+                "case $2 in phase) echo \"$4\" > \"$KB_IN/phase\" ;; *) echo 'etcdserver: {error}' >&2; exit 1 ;; esac"
+            );
+            let path = programs(folder.path(), &[("kubeadm", &kubeadm)]);
+            let values: [(&str, &dyn std::fmt::Display); 3] =
+                [("kb_pairs", &""), ("kb_config", &""), ("kb_folder_check", &"")];
+            let promote = shell::file(include_str!("promote/promote.sh"), &values);
+            let script =
+                format!("{}kb_prepare_etcd() {{ :; }}\nkb_flush() {{ :; }}\n{promote}\ncat \"$KB_IN/phase\"", kubeadm::PROLOGUE);
+            sh_with(&script, &[("PATH", &path), ("KB_IN", folder.path().to_str().unwrap())])
+        };
+        assert_eq!(join("can only promote a learner member").unwrap(), "mark-control-plane\n");
+        let behind = "can only promote a learner member which is in sync with leader";
+        assert!(join(behind).unwrap_err().contains(behind));
     }
 
     /// Every run that is interrupted while a control plane waits for its turn leaves this.

@@ -161,7 +161,7 @@ impl Offer {
     /// Never: a test does this with all of them.
     pub fn by_default(&self) -> Component {
         let value = |(name, setting): (&String, &Setting)| {
-            let missing = if setting.optional { Json::Null } else { format!("${{{name}}}").into() };
+            let missing = if setting.optional { Json::Null } else { setting.placeholder(name) };
             (name.clone(), setting.default.clone().unwrap_or(missing))
         };
         Component {

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use crate::diag::toml::Value;
+use crate::diag::{suggestion, toml::Value};
 use crate::inventory::{Places, read::paths};
 use crate::model::component::{Component, Content, SecretFile};
 use crate::model::invalid::Invalid;
@@ -28,7 +28,7 @@ pub struct Setting {
     pub needs: Vec<String>,
 }
 
-#[derive(Debug, Clone, Copy, Deserialize)]
+#[derive(Debug, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 enum Kind {
     /// IPs that the component gives to Services.
@@ -36,11 +36,15 @@ enum Kind {
     Boolean,
     /// A file with CA certificates.
     Certificates,
+    /// One of these words.
+    Choice(Vec<String>),
     Duration,
     Email,
     HostPort,
     /// The name of an object.
     Name,
+    /// A list of DNS names that isn't empty.
+    Names,
     Number {
         least: u64,
         most: u64,
@@ -60,6 +64,12 @@ enum Kind {
 impl Setting {
     pub fn is_required(&self) -> bool {
         self.default.is_none() && !self.optional
+    }
+
+    /// What stands for a value that users must set.
+    pub fn placeholder(&self, name: &str) -> Json {
+        let text = format!("${{{name}}}");
+        if matches!(self.kind, Kind::Names) { vec![text].into() } else { text.into() }
     }
 
     /// Gives the value to the component. If it has another type, that's a problem.
@@ -88,6 +98,8 @@ impl Setting {
             }
             Kind::Boolean => value.boolean().map(|it| it.value.into()),
             Kind::Number { least, most } => value.number(least, most).map(|it| it.value.into()),
+            Kind::Choice(ref words) => choice(value, words),
+            Kind::Names => names(value),
             Kind::Duration => text(value, duration),
             Kind::Email => text(value, is::<Email>),
             Kind::HostPort => text(value, host_port),
@@ -103,6 +115,33 @@ impl Setting {
 fn text(value: &Value<'_>, check: fn(&str) -> Result<(), Invalid>) -> Option<Json> {
     let text = value.text()?.value;
     check(text).inspect_err(|why| value.refuse(why)).ok().map(|()| text.into())
+}
+
+fn choice(value: &Value<'_>, words: &[String]) -> Option<Json> {
+    let text = value.text()?.value;
+    if words.iter().any(|word| word == text) {
+        return Some(text.into());
+    }
+    let why = Invalid::new(format!("unknown value `{}`", text.escape_debug()));
+    value.refuse(&why.hint(suggestion(text, "values", words.iter().map(String::as_str))));
+    None
+}
+
+fn names(value: &Value<'_>) -> Option<Json> {
+    if value.is_empty_list() {
+        value.refuse(&Invalid::new("it needs at least one name"));
+        return None;
+    }
+    let mut names = Vec::new();
+    for element in value.array() {
+        match text(&element, is::<DnsName>) {
+            Some(name) if names.contains(&name) => {
+                element.refuse(&Invalid::new(format!("{name} is listed twice")).hint("remove one of the two"));
+            }
+            name => names.extend(name),
+        }
+    }
+    Some(names.into())
 }
 
 fn is<T: FromStr<Err = Invalid>>(text: &str) -> Result<(), Invalid> {

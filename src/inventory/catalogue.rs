@@ -52,6 +52,9 @@ struct Need {
     unless: Option<String>,
     /// A value of that setting which doesn't.
     except: Option<String>,
+    /// It's only applied first, if the inventory has it.
+    #[serde(default)]
+    optional: bool,
 }
 
 /// All components, by name.
@@ -94,7 +97,7 @@ impl Offer {
         // They live as long as the catalogue.
         let key = |path: String, default, doc| Key { path: path.leak(), class: Class::Live, default, doc };
         let setting = |(name, setting): (&String, &'static Setting)| {
-            let none = if setting.optional { "none" } else { "" };
+            let none = if setting.optional || setting.choices().is_some() { "none" } else { "" };
             let default = setting.default.as_ref().map_or(none, |value| &*value.to_string().leak());
             key(format!("platform.{}.{name}", self.name), default, &setting.title)
         };
@@ -109,6 +112,11 @@ impl Offer {
         self.needs.iter().any(|need| need.component == *name)
     }
 
+    /// Whether this setting belongs to another choice than the component's.
+    pub fn ignores(&self, setting: &str, component: &Component) -> bool {
+        self.settings.get(setting).is_some_and(|it| it.applies(&self.settings, component) == Some(false))
+    }
+
     /// Whether users can replace what it needs with something of their own.
     fn takes_needs(&self) -> bool {
         self.needs.iter().any(|need| need.unless.is_some())
@@ -120,12 +128,22 @@ impl Offer {
         let value = |name: &'static String| Some((name.as_str(), table.as_mut()?.value(name)?));
         let values: BTreeMap<&str, Value<'_>> = self.settings.keys().filter_map(value).collect();
         let mut component = self.by_default();
-        for (name, setting) in &self.settings {
+        // Choices are read before the settings that belong to them.
+        let (common, special): (Vec<_>, Vec<_>) = self.settings.iter().partition(|(_, it)| it.choices().is_none());
+        for (name, setting) in common.into_iter().chain(special) {
+            let applies = setting.applies(&self.settings, &component);
+            let with = setting.choices().map(|choices| format!(" with {choices}")).unwrap_or_default();
+            if applies == Some(false) {
+                component.settings.insert(name.clone(), Json::Null);
+                if let Some(value) = values.get(name.as_str()) {
+                    value.refuse(&Invalid::new(format!("it only has an effect{with}")).hint("remove it"));
+                }
+                continue;
+            }
             let Some(value) = values.get(name.as_str()) else {
-                if setting.is_required() {
-                    given.refuse(
-                        &Invalid::new(format!("it needs `{name}`")).hint(format!("`{name}`: {}", setting.title)),
-                    );
+                if setting.is_required() && applies.is_some() {
+                    let why = Invalid::new(format!("it needs `{name}`{with}"));
+                    given.refuse(&why.hint(format!("`{name}`: {}", setting.title)));
                 }
                 continue;
             };
@@ -135,11 +153,11 @@ impl Offer {
             }
             setting.read(name, value, places, &mut component);
         }
-        for Need { component: needed, unless, except } in &self.needs {
+        for Need { component: needed, unless, except, optional } in &self.needs {
             let other = unless.as_deref().and_then(|setting| values.get(setting));
             if wanted.contains(&needed.as_str()) {
                 component.needs.push(needed.clone());
-            } else if other.is_none_or(|value| except.is_some() && value.as_text() == except.as_deref()) {
+            } else if !optional && other.is_none_or(|value| except.is_some() && value.as_text() == except.as_deref()) {
                 let or =
                     unless.as_ref().map(|setting| format!(", or set `{}.{setting}`", self.name)).unwrap_or_default();
                 let why = Invalid::new(format!("it needs the component {needed}"));

@@ -1,5 +1,6 @@
 //! What users can set for a component, and the types of these values.
 
+use std::collections::BTreeMap;
 use std::num::NonZeroU16;
 use std::str::FromStr;
 
@@ -26,6 +27,9 @@ pub struct Setting {
     /// Other settings, without which this one has no effect.
     #[serde(default)]
     pub needs: Vec<String>,
+    /// The choices that it belongs to, such as `{ provider = "route53" }`. With others, it's refused and never required.
+    #[serde(default, rename = "only-with")]
+    only_with: BTreeMap<String, String>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -64,6 +68,22 @@ enum Kind {
 impl Setting {
     pub fn is_required(&self) -> bool {
         self.default.is_none() && !self.optional
+    }
+
+    /// Its choices as in an inventory; `None` if it belongs to all.
+    pub fn choices(&self) -> Option<String> {
+        let all: Vec<String> = self.only_with.iter().map(|(name, word)| format!("`{name} = \"{word}\"`")).collect();
+        (!all.is_empty()).then(|| all.join(" and "))
+    }
+
+    /// Whether the component has the choices that it belongs to. `None` if one is missing or invalid, which is a problem
+    /// of its own.
+    pub fn applies(&self, settings: &BTreeMap<String, Self>, component: &Component) -> Option<bool> {
+        self.only_with.iter().try_fold(true, |so_far, (name, wanted)| {
+            let Kind::Choice(words) = &settings.get(name)?.kind else { return None };
+            let given = component.settings.get(name)?.as_str()?;
+            words.iter().any(|word| word == given).then_some(so_far && given == wanted)
+        })
     }
 
     /// What stands for a value that users must set.

@@ -48,7 +48,7 @@ fn every_component_is_valid_and_lists_its_images() {
     for (offer, component) in catalogue::all().iter().zip(&spec.components) {
         assert!(!read(&[render(&offer.by_default(), None)], &spec)[0].objects.is_empty(), "{}", offer.name);
         assert!(
-            component.settings.values().all(|value| !value.is_null()),
+            component.settings.iter().all(|(name, value)| !value.is_null() || offer.ignores(name, component)),
             "everything.toml sets all of {}",
             offer.name
         );

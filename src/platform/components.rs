@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::download;
 use crate::error::Error;
-use crate::model::{cluster::ClusterSpec, component::Component, name::SetName};
+use crate::model::{cluster::ClusterSpec, component::Component, hex::sha256, name::SetName};
 
 pub use secrets::SECRET;
 
@@ -22,7 +22,19 @@ pub struct Rendered {
 
 /// A component's own manifests, for this cluster or for a typical one.
 pub fn render(component: &Component, spec: Option<&ClusterSpec>) -> Rendered {
-    Rendered { name: component.name.clone(), needs: component.needs.clone(), files: template::files(component, spec) }
+    filled(component, spec, "")
+}
+
+fn filled(component: &Component, spec: Option<&ClusterSpec>, secret_digest: &str) -> Rendered {
+    let files = template::files(component, spec, secret_digest);
+    Rendered { name: component.name.clone(), needs: component.needs.clone(), files }
+}
+
+fn with_downloads(mut rendered: Rendered, component: &Component) -> Result<Rendered, Error> {
+    for download in &component.downloads {
+        rendered.files.push((download.url.clone(), download::manifests(download)?));
+    }
+    Ok(rendered)
 }
 
 /// The inventory's components with the manifests that their projects publish, but without Secrets.
@@ -30,14 +42,7 @@ pub fn render(component: &Component, spec: Option<&ClusterSpec>) -> Rendered {
 /// # Errors
 /// A file can't be downloaded, or it has changed.
 pub fn public(spec: &ClusterSpec) -> Result<Vec<Rendered>, Error> {
-    let complete = |component: &Component| {
-        let mut rendered = render(component, Some(spec));
-        for download in &component.downloads {
-            rendered.files.push((download.url.clone(), download::manifests(download)?));
-        }
-        Ok(rendered)
-    };
-    spec.components.iter().map(complete).collect()
+    spec.components.iter().map(|component| with_downloads(render(component, Some(spec)), component)).collect()
 }
 
 /// The same with Secrets: all that `up` applies.
@@ -45,14 +50,14 @@ pub fn public(spec: &ClusterSpec) -> Result<Vec<Rendered>, Error> {
 /// # Errors
 /// As [`public`], or a file that a setting names can't be used.
 pub fn complete(spec: &ClusterSpec) -> Result<Vec<Rendered>, Error> {
-    let mut all = public(spec)?;
-    for (component, rendered) in spec.components.iter().zip(&mut all) {
-        let secret = secrets::object(component)?;
-        rendered
-            .files
-            .extend(secret.as_ref().map(Value::to_string).map(|json| (format!("{}/{SECRET}", component.name), json)));
-    }
-    Ok(all)
+    let complete = |component: &Component| -> Result<Rendered, Error> {
+        let secret = secrets::object(component)?.as_ref().map(Value::to_string);
+        let digest = secret.as_ref().map(|json| sha256(json)[..16].to_owned()).unwrap_or_default();
+        let mut rendered = with_downloads(filled(component, Some(spec), &digest), component)?;
+        rendered.files.extend(secret.map(|json| (format!("{}/{SECRET}", component.name), json)));
+        Ok(rendered)
+    };
+    spec.components.iter().map(complete).collect()
 }
 
 /// What is wrong with the files that settings name. Missing ones don't count.

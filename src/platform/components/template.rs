@@ -22,13 +22,14 @@ const DOCS: &str = match option_env!("KBOOTSTRAP_DOCS") {
 ///
 /// # Panics
 /// Never: tests render all templates, and no value becomes part of one.
-pub fn files(component: &Component, spec: Option<&ClusterSpec>) -> Vec<(String, String)> {
+pub fn files(component: &Component, spec: Option<&ClusterSpec>, secret_digest: &str) -> Vec<(String, String)> {
     let mut environment = environment(component.name.as_str());
     for (name, value) in settings(component) {
         environment.add_global(name, Value::from(Serde(value)));
     }
     environment.add_global("cluster", Value::from(Serde(cluster(spec))));
     environment.add_global("docs", DOCS);
+    environment.add_global("secret_digest", secret_digest.to_owned());
     let filled = files::manifests(component.name.as_str()).into_iter().map(|path| {
         let yaml = render(&environment, &path).unwrap_or_else(|why| panic!("{path}: {why:#}"));
         (path, yaml)

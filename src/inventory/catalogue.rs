@@ -267,6 +267,30 @@ mod tests {
     }
 
     #[test]
+    fn settings_belong_to_choices() {
+        let with = |settings: &str| components(&format!("dns = {{ {settings} }}"));
+        let aws = "provider = 'route53', access-key-id-file = 'a', secret-access-key-file = 'b'";
+        assert_eq!(with(&format!("{aws}, zones = ['a.example', 'b.example']")), Ok(vec!["dns".to_owned()]));
+        for (more, why) in [
+            ("zones = []", "at least one name"),
+            ("zones = 'a.example'", "expected a list"),
+            ("zones = ['10.0.0.1']", "is an IP"),
+            ("zones = ['a.example', 'a.example']", "is listed twice"),
+            ("zones = ['a.example'], zone-type = 'privat'", "did you mean `private`?"),
+            ("zones = ['a.example'], tsig-key = 'a'", "it only has an effect with `provider = \"rfc2136\"`"),
+        ] {
+            let refused = with(&format!("{aws}, {more}")).unwrap_err();
+            assert!(refused.contains(why), "{more}: {refused}");
+        }
+        let missing = with("provider = 'rfc2136', zones = ['a.example']").unwrap_err();
+        assert!(missing.contains("it needs `server` with `provider = \"rfc2136\"`"), "{missing}");
+        assert!(!missing.contains("access-key"), "{missing}");
+        let unknown = with("provider = 'cloudflare', zones = ['a.example'], tsig-key = 'a'").unwrap_err();
+        assert!(unknown.contains("known values: rfc2136, route53"), "{unknown}");
+        assert!(!unknown.contains("it needs") && !unknown.contains("an effect"), "{unknown}");
+    }
+
+    #[test]
     fn components_need_others() {
         let alone = components("logs = true").unwrap_err();
         assert!(alone.contains("add `local-storage = true` to [platform], or set `logs.storage-class`"), "{alone}");

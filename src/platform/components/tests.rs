@@ -180,3 +180,36 @@ fn files_go_only_into_the_secret() {
     assert_eq!(secret["metadata"]["namespace"], "kube-monitoring");
     assert_eq!(secret["data"], json!({"slack-url-file": BASE64_STANDARD.encode("https://example.com/hunter2")}));
 }
+
+fn dns_by_rfc2136(secret: &std::path::Path) -> String {
+    format!(
+        "dns = {{ provider = 'rfc2136', zones = ['example.com', 'myexample.com'], server = '[fd00::53]:5353', \
+         tsig-key = 'Key', tsig-secret-file = '{}' }}",
+        secret.display()
+    )
+}
+
+#[test]
+fn dns_reads_routes_only_with_the_gateway() {
+    let dns = dns_by_rfc2136("secret".as_ref());
+    let alone = objects(&sets(&spec(&dns)), "Deployment")[0].to_string();
+    let server = r#""--rfc2136-host=fd00::53","--rfc2136-port=5353","--rfc2136-zone=myexample.com""#;
+    assert!(alone.contains(server) && alone.contains("--txt-owner-id=a") && !alone.contains("httproute"), "{alone}");
+    let both = sets(&spec(&format!("{dns}\ngateway = true")));
+    assert_eq!(both.iter().map(|set| set.name.as_str()).collect::<Vec<_>>(), ["gateway", "dns"]);
+    assert!(objects(&both, "Deployment")[1].to_string().contains("--source=gateway-httproute"));
+}
+
+#[test]
+fn a_new_key_restarts_dns() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("secret");
+    let spec = spec(&dns_by_rfc2136(&path));
+    let pod = |secret: &str| {
+        fs::write(&path, secret).unwrap();
+        objects(&read(&complete(&spec).unwrap(), &spec), "Deployment")[0]["spec"]["template"].to_string()
+    };
+    assert_eq!(pod("hunter2"), pod("hunter2\n"));
+    assert_ne!(pod("hunter2"), pod("hunter3"));
+    assert!(!pod("hunter2").contains("hunter2"));
+}

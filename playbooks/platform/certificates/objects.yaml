@@ -134,6 +134,10 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: cert-manager
+      <% if acme_ca_file %>
+      annotations:
+        kbootstrap/secret: << secret_digest >>
+      <% endif %>
     spec:
       serviceAccountName: cert-manager
       priorityClassName: system-cluster-critical
@@ -153,6 +157,15 @@ spec:
       containers:
         - name: controller
           image: quay.io/jetstack/cert-manager-controller:v1.21.3
+          <% if acme_ca_file or cluster.proxy %>
+          env:
+            <% if acme_ca_file %>
+            # Go still reads the image's file with the public CAs.
+            - name: SSL_CERT_DIR
+              value: /etc/settings
+            <% endif %>
+            << file("../parts/proxy.yaml", 12) >>
+          <% endif %>
           ports:
             - name: health
               containerPort: 9403
@@ -171,6 +184,15 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
+          <% if acme_ca_file %>
+          volumeMounts:
+            - name: settings
+              mountPath: /etc/settings
+      volumes:
+        - name: settings
+          secret:
+            secretName: settings
+          <% endif %>
 ---
 # It writes CAs into webhooks, definitions and APIServices that ask for it: its own, and those of other programs.
 apiVersion: v1

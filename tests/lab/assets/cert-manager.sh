@@ -20,3 +20,7 @@ for program in cainjector controller webhook; do
   image "jetstack/cert-manager-$program:v$1" --base "$base" --entrypoint "/$program" "$OUT/$program=/$program"
   rm "$OUT/$program"
 done
+# Its pods name no user, so they depend on that of the base image, distroless' nonroot.
+solver=/app/cmd/acmesolver/acmesolver
+image "jetstack/cert-manager-acmesolver:v$1" --base "$base" --user 65532 --entrypoint "$solver" "$OUT/acmesolver=$solver"
+rm "$OUT/acmesolver"

@@ -101,11 +101,11 @@ async fn state(
         Some(now) => Some(now),
         None => get(client, name).await?,
     };
-    if now.as_ref().is_some_and(|now| differences(object, now).is_empty()) {
-        return Ok(State::Same);
-    }
     if let Some(tool) = now.as_ref().and_then(|now| owner(object, now)) {
         return Ok(State::Owned(tool));
+    }
+    if now.as_ref().is_some_and(|now| differences(object, now).is_empty()) {
+        return Ok(State::Same);
     }
     let then = match apply(client, name, object, true).await {
         Err(error) if error.is_invalid() => return Ok(State::Rejected(error.to_string())),

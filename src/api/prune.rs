@@ -25,8 +25,9 @@ const KEPT: [&str; 7] = [
     "VolumeSnapshotContent",
 ];
 
-/// Annotations of objects that other tools applied: `kubectl apply` or Argo CD, and Helm.
-const APPLIED: [&str; 2] = ["kubectl.kubernetes.io/last-applied-configuration", "meta.helm.sh/release-name"];
+/// Annotations of objects that other tools applied: Argo CD, `kubectl apply` and Helm.
+const APPLIED: [&str; 3] =
+    ["argocd.argoproj.io/tracking-id", "kubectl.kubernetes.io/last-applied-configuration", "meta.helm.sh/release-name"];
 
 /// The annotation of objects that Helm never deletes, such as the Secret with the password of a database.
 const HELM_KEEPS: (&str, &str) = ("helm.sh/resource-policy", "keep");

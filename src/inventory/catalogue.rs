@@ -1,5 +1,6 @@
 //! The catalogue: components that `[platform]` can install. Each is a folder in `playbooks/platform`, without any code.
 
+mod git;
 mod setting;
 
 use std::collections::BTreeMap;
@@ -30,6 +31,8 @@ pub struct Offer {
     kubernetes: Support,
     /// Where its Secret belongs, if settings name files.
     pub namespace: Option<Namespace>,
+    #[serde(default)]
+    pub secret: SecretLayout,
     /// All images that it runs.
     pub images: Vec<ImageRef>,
     /// TCP and UDP ports that its pods need between nodes.
@@ -41,6 +44,15 @@ pub struct Offer {
     needs: Vec<Need>,
     #[serde(default)]
     settings: BTreeMap<String, Setting>,
+}
+
+/// What a program expects of the component's Secret, if it reads that through the API.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct SecretLayout {
+    pub labels: BTreeMap<String, String>,
+    /// Keys in the Secret, by setting. Settings with text are added to those that name files.
+    pub keys: BTreeMap<String, String>,
 }
 
 /// Another component that must be in the inventory, and is applied first.
@@ -151,6 +163,7 @@ impl Offer {
                 let why = Invalid::new(format!("it has no effect without `{needed}`"));
                 value.refuse(&why.hint(format!("set `{needed}`, too")));
             }
+            setting.check_protocol(value, &values);
             setting.read(name, value, places, &mut component);
         }
         for Need { component: needed, unless, except, optional } in &self.needs {
@@ -288,6 +301,18 @@ mod tests {
         let unknown = with("provider = 'cloudflare', zones = ['a.example'], tsig-key = 'a'").unwrap_err();
         assert!(unknown.contains("known values: rfc2136, route53"), "{unknown}");
         assert!(!unknown.contains("it needs") && !unknown.contains("an effect"), "{unknown}");
+    }
+
+    #[test]
+    fn settings_of_a_repository_fit_its_protocol() {
+        let refused = |settings: &str| components(&format!("gitops = {{ {settings} }}")).unwrap_err();
+        let (ssh, https) = ("repository = 'git@example.com:a'", "repository = 'https://example.com/a'");
+        assert!(refused(ssh).contains("SSH needs `key-file`"));
+        assert!(refused(&format!("{ssh}, key-file = 'a'")).contains("SSH needs `known-hosts-file`"));
+        assert!(refused(&format!("{ssh}, token-file = 'a'")).contains("only with HTTPS"));
+        assert!(refused(&format!("{https}, key-file = 'a'")).contains("only with SSH"));
+        let login = refused("repository = 'https://me:hunter2@example.com/a'");
+        assert!(login.contains("a login in the URL") && !login.contains("hunter2"), "{login}");
     }
 
     #[test]

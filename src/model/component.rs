@@ -41,7 +41,7 @@ pub struct Component {
 /// A file on the operator's machine. Its content goes into the component's Secret, and nowhere else.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct SecretFile {
-    /// The setting, and the key in the Secret.
+    /// The setting, and the key in the Secret unless the component renames it.
     pub key: String,
     pub path: PathBuf,
     pub content: Content,
@@ -54,6 +54,8 @@ pub enum Content {
     Word,
     Url,
     Certificates,
+    SshKey,
+    KnownHosts,
 }
 
 /// A published file.

@@ -81,8 +81,10 @@ mod tests {
             let values: [(&str, &dyn std::fmt::Display); 3] =
                 [("kb_pairs", &""), ("kb_config", &""), ("kb_folder_check", &"")];
             let promote = shell::file(include_str!("promote/promote.sh"), &values);
-            let script =
-                format!("{}kb_prepare_etcd() {{ :; }}\nkb_flush() {{ :; }}\n{promote}\ncat \"$KB_IN/phase\"", kubeadm::PROLOGUE);
+            let script = format!(
+                "{}kb_prepare_etcd() {{ :; }}\nkb_flush() {{ :; }}\n{promote}\ncat \"$KB_IN/phase\"",
+                kubeadm::PROLOGUE
+            );
             sh_with(&script, &[("PATH", &path), ("KB_IN", folder.path().to_str().unwrap())])
         };
         assert_eq!(join("can only promote a learner member").unwrap(), "mark-control-plane\n");

@@ -9,7 +9,7 @@ use super::download;
 use crate::error::Error;
 use crate::model::{cluster::ClusterSpec, component::Component, hex::sha256, name::SetName};
 
-pub use secrets::SECRET;
+pub use secrets::{SECRET, entries as secret_entries};
 
 /// A component as YAML.
 #[derive(Debug, Clone)]

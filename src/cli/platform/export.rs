@@ -8,6 +8,7 @@ use crate::{
     cli::{Inventory, Output, inventory::InventoryOption},
     engine::Failure,
     error::{Error, ExitStatus},
+    inventory::catalogue,
     platform::components::{self, SECRET},
 };
 
@@ -42,11 +43,14 @@ impl Export {
             output.say(&format!("Wrote {}", folder.display()));
         }
         for component in spec.components.iter().filter(|component| !component.secrets.is_empty()) {
-            let keys: Vec<&str> = component.secrets.iter().map(|file| file.key.as_str()).collect();
+            let keys: Vec<&str> = components::secret_entries(component).into_iter().map(|(key, _)| key).collect();
+            let labels = catalogue::find(component.name.as_str()).into_iter().flat_map(|offer| &offer.secret.labels);
+            let labels: Vec<String> = labels.map(|(key, value)| format!(" and the label {key}={value}")).collect();
             output.warn(&format!(
-                "{} also needs the Secret `{SECRET}`, with the keys {}",
+                "{} also needs the Secret `{SECRET}`, with the keys {}{}",
                 component.name,
-                keys.join(", ")
+                keys.join(", "),
+                labels.concat()
             ));
         }
         Ok(())

@@ -7,11 +7,12 @@ use std::str::FromStr;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
+use super::git::{self, Protocol};
 use crate::diag::{suggestion, toml::Value};
 use crate::inventory::{Places, read::paths};
 use crate::model::component::{Component, Content, SecretFile};
 use crate::model::invalid::Invalid;
-use crate::model::name::{DnsName, Email, Host};
+use crate::model::name::{DnsName, Email, Host, Namespace};
 use crate::model::{net::AddressRange, package::BaseUrl, path::AbsPath};
 
 #[derive(Debug, Deserialize)]
@@ -30,6 +31,12 @@ pub struct Setting {
     /// The choices that it belongs to, such as `{ provider = "route53" }`. With others, it's refused and never required.
     #[serde(default, rename = "only-with")]
     only_with: BTreeMap<String, String>,
+    /// For a Git URL: the settings that SSH needs, and that have no effect with HTTPS.
+    #[serde(default, rename = "ssh-settings")]
+    ssh_settings: Vec<String>,
+    /// For a Git URL: the settings that have no effect with SSH.
+    #[serde(default, rename = "https-settings")]
+    https_settings: Vec<String>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -44,11 +51,20 @@ enum Kind {
     Choice(Vec<String>),
     Duration,
     Email,
+    /// A folder in a Git repository.
+    GitFolder,
+    /// A branch, a tag or a commit.
+    GitRevision,
+    /// A Git repository, over SSH or HTTPS.
+    GitUrl,
     HostPort,
+    /// A file with the host keys of SSH servers.
+    KnownHosts,
     /// The name of an object.
     Name,
     /// A list of DNS names that isn't empty.
     Names,
+    Namespace,
     Number {
         least: u64,
         most: u64,
@@ -59,6 +75,8 @@ enum Kind {
     Secret,
     /// A file with a URL.
     SecretUrl,
+    /// A file with a private key for SSH, without a passphrase.
+    SshKey,
     Text,
     /// A file with one word.
     Token,
@@ -92,6 +110,23 @@ impl Setting {
         if matches!(self.kind, Kind::Names) { vec![text].into() } else { text.into() }
     }
 
+    /// For a Git URL: refuses the settings of the other protocol, and asks for those of SSH. `given` are all that are set.
+    pub fn check_protocol(&self, value: &Value<'_>, given: &BTreeMap<&str, Value<'_>>) {
+        let (needed, useless, other) = match value.as_text().map(git::protocol) {
+            Some(Ok(Protocol::Ssh)) => (self.ssh_settings.as_slice(), &self.https_settings, "HTTPS"),
+            Some(Ok(Protocol::Https)) => (Default::default(), &self.ssh_settings, "SSH"),
+            _ => return,
+        };
+        for name in needed.iter().filter(|name| !given.contains_key(name.as_str())) {
+            let hint = format!("set `{name}`, or use the repository's `https://` URL");
+            value.refuse(&Invalid::new(format!("SSH needs `{name}`")).hint(hint));
+        }
+        for setting in useless.iter().filter_map(|name| given.get(name.as_str())) {
+            let hint = format!("remove it, or use the repository's URL for {other}");
+            setting.refuse(&Invalid::new(format!("it has an effect only with {other}")).hint(hint));
+        }
+    }
+
     /// Gives the value to the component. If it has another type, that's a problem.
     pub fn read(&self, name: &str, value: &Value<'_>, places: &Places, component: &mut Component) {
         let mut file = |content| {
@@ -104,8 +139,10 @@ impl Setting {
         };
         let read = match self.kind {
             Kind::Certificates => file(Content::Certificates),
+            Kind::KnownHosts => file(Content::KnownHosts),
             Kind::Secret => file(Content::Line),
             Kind::SecretUrl => file(Content::Url),
+            Kind::SshKey => file(Content::SshKey),
             Kind::Token => file(Content::Word),
             Kind::Addresses => {
                 if value.is_empty_list() {
@@ -122,8 +159,12 @@ impl Setting {
             Kind::Names => names(value),
             Kind::Duration => text(value, duration),
             Kind::Email => text(value, is::<Email>),
+            Kind::GitFolder => text(value, git::folder),
+            Kind::GitRevision => text(value, git::revision),
+            Kind::GitUrl => text(value, |url| git::protocol(url).map(drop)),
             Kind::HostPort => text(value, host_port),
             Kind::Name => text(value, is::<DnsName>),
+            Kind::Namespace => text(value, is::<Namespace>),
             Kind::Path => text(value, is::<AbsPath>),
             Kind::Text => text(value, line),
             Kind::Url => text(value, is::<BaseUrl>),

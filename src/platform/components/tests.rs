@@ -1,4 +1,4 @@
-use std::fs;
+use std::{fs, process::Command};
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use serde_json::{Value as Json, json};
@@ -10,11 +10,13 @@ use crate::platform::{manifests, programs::Installed};
 use crate::yaml::{Dialect, Reader};
 
 const BOTH: &str = "local-storage = true\nlogs = true\nmonitoring = true";
+/// They exclude the settings for HTTPS.
+const FOR_SSH: [&str; 2] = ["key-file", "known-hosts-file"];
 const EVERYTHING: &str = include_str!("everything.toml");
 
 fn spec(platform: &str) -> ClusterSpec {
     let text = format!(
-        "[cluster]\nname = 'a'\nkubernetes = '1.31.13'\n[[node]]\nname = 'a'\naddress = '10.0.0.1'\nrole = 'control-plane'\n\
+        "[cluster]\nname = 'a'\nkubernetes = '1.32.13'\n[[node]]\nname = 'a'\naddress = '10.0.0.1'\nrole = 'control-plane'\n\
          [platform]\n{platform}"
     );
     parse("x.toml", &text, &Places::default()).unwrap_or_else(|problems| panic!("{}", problems.render(false)))
@@ -48,7 +50,9 @@ fn every_component_is_valid_and_lists_its_images() {
     for (offer, component) in catalogue::all().iter().zip(&spec.components) {
         assert!(!read(&[render(&offer.by_default(), None)], &spec)[0].objects.is_empty(), "{}", offer.name);
         assert!(
-            component.settings.iter().all(|(name, value)| !value.is_null() || offer.ignores(name, component)),
+            component.settings.iter().all(|(name, value)| !value.is_null()
+                || offer.ignores(name, component)
+                || FOR_SSH.contains(&name.as_str())),
             "everything.toml sets all of {}",
             offer.name
         );
@@ -158,6 +162,54 @@ fn a_component_follows_the_entries_that_it_needs() {
         "web: local-storage monitoring csi logs",
     ];
     assert_eq!(sets.iter().map(shown).collect::<Vec<_>>(), wanted);
+}
+
+#[test]
+fn argo_cd_runs_on_control_planes_and_never_blocks_a_drain() {
+    let deployments = objects(&sets(&spec(EVERYTHING)), "Deployment");
+    let pod = &deployments.iter().find(|it| it["metadata"]["name"] == "argocd").unwrap()["spec"]["template"]["spec"];
+    assert_eq!(pod["nodeSelector"], json!({"node-role.kubernetes.io/control-plane": ""}));
+    let volumes = pod["volumes"].as_array().unwrap();
+    assert!(volumes.iter().all(|it| it["emptyDir"].is_null() || it["emptyDir"]["medium"] == "Memory"));
+    assert_eq!(volumes.last().unwrap()["secret"]["items"], json!([{"key": "ca-file", "path": "example.com"}]));
+}
+
+#[test]
+fn deploy_key_becomes_the_secret_of_a_repository() {
+    let folder = tempfile::tempdir().unwrap();
+    let generate = |name: &str, passphrase: &str| {
+        let path = folder.path().join(name);
+        let mut command = Command::new("ssh-keygen");
+        command.args(["-q", "-t", "ed25519", "-a", "1", "-N", passphrase, "-f"]).arg(&path);
+        assert!(command.status().unwrap().success());
+        [path.clone(), path.with_extension("pub")].map(|path| fs::read_to_string(path).unwrap())
+    };
+    let ([private, public], [encrypted, _]) = (generate("plain", ""), generate("encrypted", "hunter2"));
+    let (key, hosts) = (folder.path().join("key"), folder.path().join("hosts"));
+    let url = "git@example.com:a.git";
+    let spec = spec(&format!("gitops = {{ repository = '{url}', key-file = {key:?}, known-hosts-file = {hosts:?} }}"));
+    let with = |key_text: &str, hosts_text: &str| {
+        fs::write(&key, key_text).unwrap();
+        fs::write(&hosts, hosts_text).unwrap();
+        complete(&spec)
+    };
+    let known = format!("# a comment\nexample.com {public}");
+    for (key, hosts, why) in [
+        (public.as_str(), known.as_str(), "isn't a private key"),
+        (encrypted.as_str(), known.as_str(), "has a passphrase"),
+        (&private[..200], known.as_str(), "no complete private key"),
+        (private.as_str(), "# no answer", "no host keys"),
+        (private.as_str(), public.as_str(), "no host keys"),
+        (private.as_str(), private.as_str(), "no host keys"),
+    ] {
+        let report = with(key, hosts).unwrap_err().report();
+        assert!(report.contains(why) && !report.contains("AAAA"), "{report}");
+    }
+    let secrets = objects(&read(&with(&private.replace('\n', "\r\n"), &known).unwrap(), &spec), "Secret");
+    let secret = secrets.iter().find(|it| it["metadata"]["name"] == SECRET).unwrap();
+    assert_eq!(secret["metadata"]["labels"]["argocd.argoproj.io/secret-type"], "repository");
+    let [url, private, known] = [url, private.as_str(), known.as_str()].map(|text| BASE64_STANDARD.encode(text));
+    assert_eq!(secret["data"], json!({"url": url, "sshPrivateKey": private, "known-hosts-file": known}));
 }
 
 #[test]

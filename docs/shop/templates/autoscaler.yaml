@@ -1,3 +1,4 @@
+{{- if .Values.autoscaling }}
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
@@ -17,3 +18,4 @@ spec:
         target:
           type: Utilization
           averageUtilization: 80
+{{- end }}

@@ -1,10 +1,13 @@
-# Without `replicas`: the HorizontalPodAutoscaler sets them.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ .Release.Name }}
   namespace: {{ quote .Release.Namespace }}
 spec:
+  {{- /* Otherwise, the HorizontalPodAutoscaler sets them. */}}
+  {{- if not .Values.autoscaling }}
+  replicas: {{ .Values.replicas.min }}
+  {{- end }}
   selector:
     matchLabels:
       app.kubernetes.io/name: {{ .Release.Name }}
@@ -14,6 +17,10 @@ spec:
         app.kubernetes.io/name: {{ .Release.Name }}
     spec:
       automountServiceAccountToken: false
+      {{- with .Values.imagePullSecret }}
+      imagePullSecrets:
+        - name: {{ . }}
+      {{- end }}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -30,12 +37,14 @@ spec:
       containers:
         - name: web
           image: {{ .Values.image }}
-          args: {{ toJson .Values.args }}
+          {{- with .Values.args }}
+          args: {{ toJson . }}
+          {{- end }}
           env:
             - name: API_KEY
               valueFrom:
                 secretKeyRef:
-                  name: {{ .Release.Name }}
+                  name: {{ .Values.existingSecret | default .Release.Name }}
                   key: api-key
           ports:
             - name: http

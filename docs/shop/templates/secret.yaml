@@ -1,3 +1,4 @@
+{{- if not .Values.existingSecret }}
 apiVersion: v1
 kind: Secret
 metadata:
@@ -5,3 +6,4 @@ metadata:
   namespace: {{ quote .Release.Namespace }}
 stringData:
   api-key: {{ toJson .Values.apiKey }}
+{{- end }}

@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        tier: [format, lint, shell, python, actions, doc, unit, it, deny]
+        tier: [format, lint, shell, python, go, actions, doc, unit, it, deny]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:

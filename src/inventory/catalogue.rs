@@ -42,6 +42,9 @@ pub struct Offer {
     pub downloads: Vec<Download>,
     #[serde(default)]
     needs: Vec<Need>,
+    /// Optional settings of which it needs at least one.
+    #[serde(default, rename = "one-of")]
+    one_of: Vec<String>,
     #[serde(default)]
     settings: BTreeMap<String, Setting>,
 }
@@ -153,7 +156,9 @@ impl Offer {
                 continue;
             }
             let Some(value) = values.get(name.as_str()) else {
-                if setting.is_required() && applies.is_some() {
+                if self.one_of.contains(name) {
+                    component.settings.insert(name.clone(), Json::Null);
+                } else if setting.is_required() && applies.is_some() {
                     let why = Invalid::new(format!("it needs `{name}`{with}"));
                     given.refuse(&why.hint(format!("`{name}`: {}", setting.title)));
                 }
@@ -165,6 +170,10 @@ impl Offer {
             }
             setting.check_protocol(value, &values);
             setting.read(name, value, places, &mut component);
+        }
+        if !self.one_of.is_empty() && !self.one_of.iter().any(|name| values.contains_key(name.as_str())) {
+            let hint = format!("set `{}`", self.one_of.join("` or `"));
+            given.refuse(&Invalid::new("it has no effect without settings").hint(hint));
         }
         for Need { component: needed, unless, except, optional } in &self.needs {
             let other = unless.as_deref().and_then(|setting| values.get(setting));
@@ -192,7 +201,8 @@ impl Offer {
     /// Never: a test does this with all of them.
     pub fn by_default(&self) -> Component {
         let value = |(name, setting): (&String, &Setting)| {
-            let missing = if setting.optional { Json::Null } else { setting.placeholder(name) };
+            let is_needed = !setting.optional || self.one_of.first() == Some(name);
+            let missing = if is_needed { setting.placeholder(name) } else { Json::Null };
             (name.clone(), setting.default.clone().unwrap_or(missing))
         };
         Component {
@@ -313,6 +323,22 @@ mod tests {
         assert!(refused(&format!("{https}, key-file = 'a'")).contains("only with SSH"));
         let login = refused("repository = 'https://me:hunter2@example.com/a'");
         assert!(login.contains("a login in the URL") && !login.contains("hunter2"), "{login}");
+    }
+
+    #[test]
+    fn policies_leave_our_namespaces_alone() {
+        assert!(
+            components("policies = { registries = ['ghcr.io/a', 'example.com:5000'], isolate = ['shop'] }").is_ok()
+        );
+        for (policies, why) in [
+            ("true", "set `registries` or `isolate`"),
+            ("{ isolate = ['kube-system'] }", "so that repairs always work"),
+            ("{ registries = ['nginx'] }", "is not a registry"),
+            ("{ registries = ['ghcr.io/a/*'] }", "is not an image repository"),
+        ] {
+            let refused = components(&format!("policies = {policies}")).unwrap_err();
+            assert!(refused.contains(why), "{policies}: {refused}");
+        }
     }
 
     #[test]

@@ -76,6 +76,7 @@ pub fn read(
             break;
         }
     }
+    share_namespaces(&mut sets);
     chart::add_namespaces(&mut sets, &mut files);
     let sets = settle(sets, kubernetes, &mut files);
     let problems: Vec<Problems> = files.into_iter().filter_map(File::into_problems).collect();
@@ -96,6 +97,24 @@ fn of_entry<'a>(
         }
     };
     Set { name: &entry.name, entry: Some(entry), needs: entry.needs.as_deref(), found }
+}
+
+/// A component may need one of the user's namespaces. If an entry defines that too, the entry's definition counts, and is applied
+/// with the earlier of the two.
+fn share_namespaces(sets: &mut [Set<'_>]) {
+    let is_bare = |it: &&Found| it.name.kind == "Namespace" && it.object["metadata"]["labels"].is_null();
+    for at in 0..sets.len() {
+        let found = sets[at].found.iter().filter(|_| sets[at].entry.is_none());
+        for name in found.filter(is_bare).map(|it| it.name.clone()).collect::<Vec<_>>() {
+            let is_it = |it: &Found| it.name.kind == name.kind && it.name.name == name.name;
+            let Some(other) = sets.iter().position(|set| set.entry.is_some() && set.found.iter().any(is_it)) else {
+                continue;
+            };
+            sets[at].found.retain(|it| !is_it(it));
+            let theirs: Vec<Found> = sets[other].found.extract_if(.., |it| other > at && is_it(it)).collect();
+            sets[at].found.extend(theirs);
+        }
+    }
 }
 
 /// Gives objects their namespaces, and finds those that are defined twice.

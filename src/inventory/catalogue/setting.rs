@@ -13,7 +13,7 @@ use crate::inventory::{Places, read::paths};
 use crate::model::component::{Component, Content, SecretFile};
 use crate::model::invalid::Invalid;
 use crate::model::name::{DnsName, Email, Host, Namespace};
-use crate::model::{net::AddressRange, package::BaseUrl, path::AbsPath};
+use crate::model::{image::ImageRepository, mirror::RegistryName, net::AddressRange, package::BaseUrl, path::AbsPath};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -65,12 +65,16 @@ enum Kind {
     /// A list of DNS names that isn't empty.
     Names,
     Namespace,
+    /// A list of the user's namespaces.
+    Namespaces,
     Number {
         least: u64,
         most: u64,
     },
     /// A path on nodes.
     Path,
+    /// A list of registries, each with an optional path.
+    Repositories,
     /// A file with one line.
     Secret,
     /// A file with a URL.
@@ -107,7 +111,7 @@ impl Setting {
     /// What stands for a value that users must set.
     pub fn placeholder(&self, name: &str) -> Json {
         let text = format!("${{{name}}}");
-        if matches!(self.kind, Kind::Names) { vec![text].into() } else { text.into() }
+        if matches!(self.kind, Kind::Names | Kind::Repositories) { vec![text].into() } else { text.into() }
     }
 
     /// For a Git URL: refuses the settings of the other protocol, and asks for those of SSH. `given` are all that are set.
@@ -156,7 +160,9 @@ impl Setting {
             Kind::Boolean => value.boolean().map(|it| it.value.into()),
             Kind::Number { least, most } => value.number(least, most).map(|it| it.value.into()),
             Kind::Choice(ref words) => choice(value, words),
-            Kind::Names => names(value),
+            Kind::Names => names(value, is::<DnsName>),
+            Kind::Namespaces => names(value, own_namespace),
+            Kind::Repositories => names(value, repository),
             Kind::Duration => text(value, duration),
             Kind::Email => text(value, is::<Email>),
             Kind::GitFolder => text(value, git::folder),
@@ -188,14 +194,14 @@ fn choice(value: &Value<'_>, words: &[String]) -> Option<Json> {
     None
 }
 
-fn names(value: &Value<'_>) -> Option<Json> {
+fn names(value: &Value<'_>, check: fn(&str) -> Result<(), Invalid>) -> Option<Json> {
     if value.is_empty_list() {
         value.refuse(&Invalid::new("it needs at least one name"));
         return None;
     }
     let mut names = Vec::new();
     for element in value.array() {
-        match text(&element, is::<DnsName>) {
+        match text(&element, check) {
             Some(name) if names.contains(&name) => {
                 element.refuse(&Invalid::new(format!("{name} is listed twice")).hint("remove one of the two"));
             }
@@ -207,6 +213,23 @@ fn names(value: &Value<'_>) -> Option<Json> {
 
 fn is<T: FromStr<Err = Invalid>>(text: &str) -> Result<(), Invalid> {
     text.parse::<T>().map(drop)
+}
+
+/// `policies` has the same list.
+fn own_namespace(text: &str) -> Result<(), Invalid> {
+    let is_ours =
+        ["kube-", "kbootstrap-"].iter().any(|it| text.starts_with(it)) || ["argocd", "metallb-system"].contains(&text);
+    if is_ours {
+        return Err(
+            Invalid::new(format!("policies never apply to {text}, so that repairs always work")).hint("remove it")
+        );
+    }
+    is::<Namespace>(text)
+}
+
+fn repository(text: &str) -> Result<(), Invalid> {
+    is::<ImageRepository>(text)?;
+    is::<RegistryName>(text.split('/').next().unwrap_or_default())
 }
 
 fn line(text: &str) -> Result<(), Invalid> {

@@ -10,6 +10,7 @@ use serde_json::{Value as Json, json};
 use crate::model::cluster::{ClusterSpec, NodeSpec, RuntimeKind};
 use crate::model::component::{Component, files};
 use crate::model::hex::sha256;
+use crate::model::manifest::Phase;
 use crate::render::{proxy, taints};
 
 /// Where the folder `docs` of this version is published. Only a release knows that.
@@ -52,7 +53,9 @@ fn cluster(spec: Option<&ClusterSpec>) -> Json {
     let components = spec.iter().flat_map(|spec| &spec.components).map(|it| (it.name.as_str(), settings(it)));
     let proxy = spec
         .and_then(|spec| spec.proxy.as_ref().map(|it| json!({"url": it.url, "exceptions": proxy::no_proxy(spec, it)})));
+    let network = spec.iter().flat_map(|spec| &spec.manifests).filter(|entry| entry.phase == Phase::PodNetwork);
     json!({
+        "network_namespaces": network.filter_map(|entry| entry.namespace.as_ref()).collect::<Vec<_>>(),
         "name": spec.map_or("example", |spec| spec.name.as_str()),
         "dns_domain": spec.map_or("cluster.local", |spec| spec.dns_domain.as_str()),
         "components": components.collect::<BTreeMap<_, _>>(),

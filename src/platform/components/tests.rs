@@ -213,6 +213,30 @@ fn deploy_key_becomes_the_secret_of_a_repository() {
 }
 
 #[test]
+fn policies_exempt_the_namespaces_of_all_components() {
+    let sets = sets(&spec(EVERYTHING));
+    let policy = objects(&sets, "ValidatingAdmissionPolicy").pop().unwrap();
+    let exempt = policy["spec"]["matchConditions"][0]["expression"].as_str().unwrap();
+    for object in sets.iter().filter(|set| set.name.as_str() != "policies").flat_map(|set| &set.objects) {
+        let namespace = object.name.namespace.as_deref().unwrap_or("kube-system");
+        assert!(namespace.starts_with("kube-") || exempt.contains(&format!("{namespace:?}")), "{}", object.name);
+    }
+}
+
+#[test]
+fn an_isolated_namespace_keeps_the_definition_of_the_user() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("a.yaml");
+    fs::write(&path, "{apiVersion: v1, kind: Namespace, metadata: {name: shop, labels: {team: a}}}").unwrap();
+    let spec =
+        spec(&format!("policies.isolate = ['shop', 'web']\n[[platform.manifests]]\nname = 'a'\npath = {path:?}"));
+    let first = &sets(&spec)[..1];
+    let teams: Vec<Json> =
+        objects(first, "Namespace").iter().map(|it| it["metadata"]["labels"]["team"].clone()).collect();
+    assert_eq!(teams, [Json::Null, json!("a")]);
+}
+
+#[test]
 fn files_go_only_into_the_secret() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("url");

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use ::kube::api::ListParams;
-use ::kube::core::{Selector, SelectorExt};
+use ::kube::core::{ObjectMeta, Selector, SelectorExt};
 use ::kube::{Api, Client};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 
 use super::{
     KubeError,
-    partial::{LocalVolume, PersistentVolume, Pod},
+    load::volume::{LocalVolume, PersistentVolume},
+    partial::Pod,
     view::each,
 };
 use crate::model::drain::NodePod;
@@ -22,7 +23,7 @@ use crate::model::name::NodeName;
 pub async fn node_pods(client: &Client, node: &NodeName) -> Result<Vec<NodePod>, KubeError> {
     let (pods, claims, budgets) = tokio::try_join!(pods(client, node), local_claims(client), budgets(client))?;
     let all = pods.iter().map(|pod| {
-        let held = |budget: &&Budget| budget.is_over(pod);
+        let held = |budget: &&Budget| budget.is_over(&pod.metadata);
         let held_by = budgets.iter().filter(held).map(|budget| budget.name.clone()).collect();
         NodePod { held_by, ..pod.on_node(&claims) }
     });
@@ -30,7 +31,7 @@ pub async fn node_pods(client: &Client, node: &NodeName) -> Result<Vec<NodePod>,
 }
 
 /// A PodDisruptionBudget that allows no eviction at the moment.
-struct Budget {
+pub(super) struct Budget {
     namespace: String,
     name: String,
     over: Selector,
@@ -46,13 +47,13 @@ impl Budget {
         Some(Self { namespace: budget.metadata.namespace?, name: budget.metadata.name?, over })
     }
 
-    fn is_over(&self, pod: &Pod) -> bool {
-        let labels = pod.metadata.labels.clone().unwrap_or_default();
-        pod.metadata.namespace.as_ref() == Some(&self.namespace) && self.over.matches(&labels)
+    pub(super) fn is_over(&self, pod: &ObjectMeta) -> bool {
+        pod.namespace.as_ref() == Some(&self.namespace)
+            && self.over.matches(pod.labels.as_ref().unwrap_or(&BTreeMap::new()))
     }
 }
 
-async fn budgets(client: &Client) -> Result<Vec<Budget>, KubeError> {
+pub(super) async fn budgets(client: &Client) -> Result<Vec<Budget>, KubeError> {
     let api: Api<PodDisruptionBudget> = Api::all(client.clone());
     let list = api.list(&ListParams::default()).await;
     let list = list.map_err(|error| KubeError::new("read PodDisruptionBudgets", error))?;
@@ -107,8 +108,8 @@ mod tests {
             });
             Budget::of(serde_json::from_value(object).unwrap())
         };
-        let pod = |namespace: &str, app: &str| -> Pod {
-            serde_json::from_value(json!({"metadata": {"namespace": namespace, "labels": {"app": app}}})).unwrap()
+        let pod = |namespace: &str, app: &str| -> ObjectMeta {
+            serde_json::from_value(json!({"namespace": namespace, "labels": {"app": app}})).unwrap()
         };
         let web = budget(0, json!({"matchLabels": {"app": "web"}})).unwrap();
         assert!(web.is_over(&pod("a", "web")) && !web.is_over(&pod("a", "db")) && !web.is_over(&pod("b", "web")));

@@ -3,12 +3,9 @@
 use std::collections::BTreeMap;
 
 use ::kube::{Api, Client};
-use k8s_openapi::api::core::v1::{NodeSelectorRequirement, NodeSelectorTerm, PersistentVolume};
 
-use super::{KubeError, view::each};
-use crate::model::{drain::NodeVolume, live::Live, name::NodeName};
-
-const HOSTNAME: &str = "kubernetes.io/hostname";
+use super::{KubeError, load::volume::PersistentVolume, view::each};
+use crate::model::{drain::NodeVolume, live::Live, name::NodeName, placement::HOSTNAME};
 
 /// Reads the volumes of a node. Its Node object may be gone already.
 ///
@@ -22,45 +19,8 @@ pub async fn node_volumes(client: &Client, live: &Live, node: &NodeName) -> Resu
 }
 
 fn on_node(volume: PersistentVolume, live: &Live, node: &NodeName) -> Option<NodeVolume> {
-    let spec = volume.spec?;
-    let terms = spec.node_affinity?.required?.node_selector_terms;
     let usual = BTreeMap::from([(HOSTNAME.to_owned(), node.to_string())]);
-    let labels = live.nodes.get(node).map_or(&usual, |node| &node.labels);
-    let term = terms.iter().find(|term| selects(term, node, labels))?;
-    let path = spec.local.map(|local| local.path).or(spec.host_path.map(|host| host.path));
-    // A CSI driver for local disks ties a volume to the node's name. One for a cloud's disks ties it to a zone.
-    let mut rules = term.match_expressions.iter().chain(&term.match_fields).flatten();
-    let is_tied = rules.any(|rule| {
-        let is_only_name = matches!(rule.values.as_deref(), Some([value]) if value == node.as_str());
-        rule.operator == "In" && is_only_name && terms.len() == 1
-    });
-    let claim = spec.claim_ref.and_then(|claim| Some(format!("{}/{}", claim.namespace?, claim.name?)));
-    (path.is_some() || is_tied).then_some(NodeVolume { name: volume.metadata.name?, claim, path })
-}
-
-/// All requirements of a term must hold, and an empty term selects nothing. The only field is the node's name.
-fn selects(term: &NodeSelectorTerm, node: &NodeName, labels: &BTreeMap<String, String>) -> bool {
-    let of_labels =
-        term.match_expressions.iter().flatten().map(|rule| (rule, labels.get(&rule.key).map(String::as_str)));
-    let mut rules =
-        of_labels.chain(term.match_fields.iter().flatten().map(|rule| (rule, Some(node.as_str())))).peekable();
-    rules.peek().is_some() && rules.all(|(rule, value)| holds(rule, value))
-}
-
-fn holds(rule: &NodeSelectorRequirement, value: Option<&str>) -> bool {
-    let values = rule.values.as_deref().unwrap_or_default();
-    let is_listed = values.iter().any(|listed| Some(listed.as_str()) == value);
-    let numbers = || value?.parse::<i64>().ok().zip(values.first()?.parse::<i64>().ok());
-    match rule.operator.as_str() {
-        "In" => is_listed,
-        "NotIn" => !is_listed,
-        "Exists" => value.is_some(),
-        "DoesNotExist" => value.is_none(),
-        "Gt" => numbers().is_some_and(|(own, limit)| own > limit),
-        "Lt" => numbers().is_some_and(|(own, limit)| own < limit),
-        // A volume is rather named than missed.
-        _ => true,
-    }
+    volume.on_node(node.as_str(), live.nodes.get(node).map_or(&usual, |node| &node.labels))
 }
 
 #[cfg(test)]

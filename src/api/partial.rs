@@ -7,8 +7,8 @@ use ::kube::Resource;
 use ::kube::core::{ClusterResourceScope, NamespaceResourceScope, ObjectMeta};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use serde::Deserialize;
-use serde::de::IgnoredAny;
 
+use super::load::volume::LocalVolume;
 use crate::model::drain::{CORDONED, Loss, NodePod};
 use crate::model::live::{LiveNode, OWNED_LABELS, OWNED_TAINTS, PodSeen, Rollout};
 use crate::model::op::NodeTaint;
@@ -42,10 +42,11 @@ macro_rules! resource {
     };
 }
 
+pub(super) use resource;
+
 resource!(Node, ClusterResourceScope, "", "nodes");
 resource!(Pod, NamespaceResourceScope, "", "pods");
 resource!(DaemonSet, NamespaceResourceScope, "apps", "daemonsets");
-resource!(PersistentVolume, ClusterResourceScope, "", "persistentvolumes");
 resource!(Deployment, NamespaceResourceScope, "apps", "deployments");
 
 /// A condition of a node or pod.
@@ -389,47 +390,6 @@ impl Deployment {
             updated: self.status.updated_replicas,
             available: self.status.available_replicas,
         }
-    }
-}
-
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(default)]
-pub(crate) struct PersistentVolume {
-    metadata: ObjectMeta,
-    spec: VolumeSpec,
-}
-
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct VolumeSpec {
-    local: Option<IgnoredAny>,
-    host_path: Option<IgnoredAny>,
-    node_affinity: Option<IgnoredAny>,
-    claim_ref: Option<ClaimRef>,
-}
-
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(default)]
-struct ClaimRef {
-    namespace: String,
-    name: String,
-}
-
-/// A volume with data on a single node.
-#[derive(Debug)]
-pub(crate) struct LocalVolume {
-    name: String,
-    /// Whether its pods can only run on that node. Otherwise, they would find an empty folder on another one.
-    binds_pods: bool,
-}
-
-impl PersistentVolume {
-    /// If the volume's data is on a single node: the claim that uses it, as `namespace/name`, and the volume.
-    pub(crate) fn local_claim(self) -> Option<(String, LocalVolume)> {
-        self.spec.local.or(self.spec.host_path)?;
-        let claim = self.spec.claim_ref?;
-        let volume = LocalVolume { name: self.metadata.name?, binds_pods: self.spec.node_affinity.is_some() };
-        Some((format!("{}/{}", claim.namespace, claim.name), volume))
     }
 }
 

@@ -6,6 +6,7 @@ use super::{Machines, prepare, reach};
 use crate::{
     api::{self, AdminConf, Answer, Link, Route, Sight},
     engine::{Failure, ca},
+    error::Error,
     facts::{backups, error::FactError},
     gather::{self, Ask, Gathered},
     model::{
@@ -13,6 +14,7 @@ use crate::{
         cluster::ClusterSpec,
         facts::Facts,
         live::Cluster,
+        load::Load,
         name::NodeName,
         node::NodeSpec,
         observe::{Observation, Read},
@@ -41,7 +43,7 @@ pub struct Access {
     pub spec: ClusterSpec,
     pub connector: Arc<dyn Connector>,
     accept_new_host_keys: bool,
-    sudo_password: Option<Secret<String>>,
+    pub sudo_password: Option<Secret<String>>,
 }
 
 impl Access {
@@ -134,6 +136,29 @@ impl ControlPlanes {
     pub async fn connect(&self, node: &NodeName) -> Result<Arc<dyn Effect>, TransportError> {
         let route = self.routes.iter().find(|route| route.node == *node).expect("it answered");
         self.connector.connect(&route.target).await
+    }
+
+    /// A client for the API, or why there is none.
+    pub fn client(&self) -> Result<::kube::Client, String> {
+        let silent = self.observations.iter().find_map(|(node, observation)| match observation {
+            Observation::Unknown { error, .. } => {
+                Some(format!("no control plane of a cluster answers ({node}: {error})"))
+            }
+            Observation::Seen(_) => None,
+        });
+        let conf = self.admin_conf.clone()?;
+        let conf = conf.ok_or_else(|| silent.unwrap_or_else(|| "there is no cluster yet".to_owned()))?;
+        api::client(Arc::clone(&self.link), &conf).map_err(|why| why.to_string())
+    }
+
+    /// All nodes and pods, and the client that has read them.
+    pub async fn load(&self) -> Result<(::kube::Client, Load), Error> {
+        let failed = |why: String| {
+            Error::new("read the cluster's nodes and pods").cause(why).hint("`kbootstrap status` shows what is wrong")
+        };
+        let client = self.client().map_err(failed)?;
+        let load = api::load(&client, self.spec.drain).await.map_err(|why| failed(why.to_string()))?;
+        Ok((client, load))
     }
 
     /// The state of the cluster according to its API.

@@ -5,8 +5,11 @@ use clap::Command;
 /// Every command is in one group.
 const GROUPS: [(&str, &[&str]); 5] = [
     ("Create a cluster", &["init", "check", "preflight", "plan", "up", "kubeconfig"]),
-    ("Maintain it", &["node", "upgrade", "patch", "reboot", "backup", "restore", "etcd", "certs", "secrets", "reset"]),
-    ("Inspect it", &["status", "open", "logs", "facts", "audit", "ssh", "exec", "runs", "report"]),
+    (
+        "Maintain it",
+        &["node", "autoscale", "upgrade", "patch", "reboot", "backup", "restore", "etcd", "certs", "secrets", "reset"],
+    ),
+    ("Inspect it", &["status", "open", "logs", "cost", "facts", "audit", "scan", "ssh", "exec", "runs", "report"]),
     ("Extend it", &["platform", "playbook"]),
     ("Other commands", &["completions", "man", "version"]),
 ];

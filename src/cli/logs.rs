@@ -40,8 +40,7 @@ pub struct Logs {
 }
 
 fn period(text: &str) -> Result<String, &'static str> {
-    let number = text.strip_suffix(['s', 'm', 'h', 'd', 'w']).filter(|it| !it.starts_with('+'));
-    number.and_then(|it| it.parse::<u16>().ok()).map(|_| text.to_owned()).ok_or("write it as 90s, 15m, 2h, 7d or 4w")
+    super::period::seconds(text).map(|_| text.to_owned())
 }
 
 impl Logs {
@@ -90,14 +89,10 @@ impl Logs {
 
 /// Returns whether somebody still reads the output.
 fn show(rows: &[LogRow], output: &Output) -> Result<bool, Error> {
-    let printed = match output.format() {
+    super::output::is_read(match output.format() {
         Format::Human => print::result(&print::verbatim(&ui::logs(rows, output.paint()))),
         Format::Json => print::json(&ui::json::logs(rows)),
-    };
-    match printed {
-        Err(why) if why.kind() == std::io::ErrorKind::BrokenPipe => Ok(false),
-        printed => printed.map(|()| true).map_err(|why| Error::new("write to standard output").cause(why)),
-    }
+    })
 }
 
 fn failed(why: HttpError) -> Error {

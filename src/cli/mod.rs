@@ -1,6 +1,7 @@
 //! The command line, one file per command.
 
 mod audit;
+mod autoscale;
 mod backup;
 mod certs;
 mod changing;
@@ -8,6 +9,7 @@ mod check;
 mod completions;
 mod confirm;
 mod control_planes;
+mod cost;
 mod drain;
 mod etcd;
 mod exec;
@@ -24,6 +26,7 @@ mod node;
 mod open;
 mod output;
 mod parse;
+mod period;
 mod plan;
 mod platform;
 mod playbook;
@@ -34,6 +37,7 @@ mod report;
 mod reset;
 mod restore;
 mod runs;
+mod scan;
 mod secrets;
 mod servers;
 mod ssh;
@@ -64,7 +68,7 @@ use crate::{
 #[command(after_help = "\
 Example: kbootstrap init ubuntu@10.0.0.{11,12,13,21}, and then: kbootstrap up\n\n\
 For the options of a command, run `kbootstrap help COMMAND`.\n\n\
-Exit status: 0 done; 1 failed; 2 invalid arguments or inventory; 3 changes pending (plan --exit-code); \
+Exit status: 0 done; 1 failed; 2 invalid arguments or inventory; 3 changes or findings (--exit-code); \
 4 some nodes failed or could not be reached; 130 interrupted.")]
 pub struct Cli {
     #[command(flatten)]
@@ -120,7 +124,13 @@ pub struct Machines {
 
 impl From<inventory::InventoryOption> for Machines {
     fn from(option: inventory::InventoryOption) -> Self {
-        Self { inventory: option.into(), playbook: None, skip_check: Vec::new(), accept_new_host_keys: false }
+        Inventory::from(option).into()
+    }
+}
+
+impl From<Inventory> for Machines {
+    fn from(inventory: Inventory) -> Self {
+        Self { inventory, playbook: None, skip_check: Vec::new(), accept_new_host_keys: false }
     }
 }
 
@@ -135,6 +145,7 @@ pub enum Command {
     #[command(alias = "apply")]
     Up(up::Up),
     Node(node::Node),
+    Autoscale(autoscale::Autoscale),
     #[command(alias = "destroy")]
     Reset(reset::Reset),
     Upgrade(upgrade::Upgrade),
@@ -143,6 +154,8 @@ pub enum Command {
     Status(status::Status),
     Open(open::Open),
     Logs(logs::Logs),
+    Cost(cost::Cost),
+    Scan(scan::Scan),
     Audit(audit::Audit),
     Ssh(ssh::Ssh),
     Exec(exec::Exec),
@@ -173,6 +186,7 @@ impl Command {
             Self::Plan(plan) => talking(plan.run(output)),
             Self::Up(up) => talking(up.run(output)),
             Self::Node(node) => talking(node.run(output)),
+            Self::Autoscale(autoscale) => talking(autoscale.run(output)),
             Self::Reset(reset) => talking(reset.run(output)),
             Self::Upgrade(upgrade) => talking(upgrade.run(output)),
             Self::Patch(patch) => talking(patch.run(output)),
@@ -180,6 +194,8 @@ impl Command {
             Self::Status(status) => talking(status.run(output)),
             Self::Open(open) => talking(open.run(output)),
             Self::Logs(logs) => talking(logs.run(output)),
+            Self::Cost(cost) => talking(cost.run(output)),
+            Self::Scan(scan) => talking(scan.run(output)),
             Self::Audit(audit) => talking(audit.run(output)),
             Self::Ssh(ssh) => ssh.run(),
             Self::Exec(exec) => talking(exec.run(output)),

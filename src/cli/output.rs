@@ -41,6 +41,18 @@ impl Output {
         self.format
     }
 
+    /// For an option that chooses a format of its own.
+    ///
+    /// # Errors
+    /// JSON is wanted, too.
+    pub fn refuse_json(&self, option: &str) -> Result<(), Error> {
+        if self.format == Format::Human {
+            return Ok(());
+        }
+        let error = Error::new("choose a format").cause(format!("got both {option} and --output json"));
+        Err(error.hint("pass one of them").exit(ExitStatus::Usage))
+    }
+
     /// Colours for results.
     pub fn paint(&self) -> Paint {
         self.results
@@ -125,12 +137,14 @@ impl Output {
     }
 }
 
-/// A closed pipe (`| head`) is no error.
 fn written(result: std::io::Result<()>) -> Result<(), Failure> {
-    match result {
-        Err(why) if why.kind() != std::io::ErrorKind::BrokenPipe => {
-            Err(Error::new("write to standard output").cause(why).into())
-        }
-        _ => Ok(()),
+    Ok(is_read(result).map(drop)?)
+}
+
+/// Whether somebody still reads standard output. A closed pipe (`| head`) is no error.
+pub fn is_read(written: std::io::Result<()>) -> Result<bool, Error> {
+    match written {
+        Err(why) if why.kind() == std::io::ErrorKind::BrokenPipe => Ok(false),
+        written => written.map(|()| true).map_err(|why| Error::new("write to standard output").cause(why)),
     }
 }

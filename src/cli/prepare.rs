@@ -73,6 +73,18 @@ struct OverSsh {
 /// The operator may mean another inventory, a file is missing, the playbook has problems, or there is no way to ask for a password
 /// that is needed.
 pub fn means(spec: &ClusterSpec, machines: &Machines) -> Result<Means, Failure> {
+    means_with(spec, machines, || sudo_password(spec, &machines.inventory))
+}
+
+/// The same for a command that has asked for the password already.
+///
+/// # Errors
+/// As [`means`].
+pub fn means_with(
+    spec: &ClusterSpec,
+    machines: &Machines,
+    password: impl FnOnce() -> Result<Option<Secret<String>>, Failure>,
+) -> Result<Means, Failure> {
     machines.inventory.for_changes()?;
     require_ca(spec)?;
     let mut playbook = match (&machines.playbook, &spec.playbook) {
@@ -81,8 +93,7 @@ pub fn means(spec: &ClusterSpec, machines: &Machines) -> Result<Means, Failure> 
         (None, None) => playbook::builtin(),
     };
     skip_checks(&mut playbook, &machines.skip_check)?;
-    let password = sudo_password(spec, &machines.inventory)?;
-    let reach = Box::new(OverSsh { password, accept_new_host_keys: machines.accept_new_host_keys });
+    let reach = Box::new(OverSsh { password: password()?, accept_new_host_keys: machines.accept_new_host_keys });
     Ok(Means { playbook, reach, backend: Rc::new(Real) })
 }
 

@@ -44,8 +44,7 @@ pub async fn find(access: &Access, server: Server) -> Result<Vec<Replica>, Error
 
 /// The ready pods on nodes of the inventory.
 pub async fn by_api(seen: &ControlPlanes, server: Server) -> Result<Vec<Replica>, String> {
-    let conf = seen.admin_conf.clone()?.ok_or("no control plane of a cluster answers")?;
-    let client = api::client(Arc::clone(&seen.link), &conf).map_err(|why| why.to_string())?;
+    let client = seen.client()?;
     let mut found = api::replicas(&client, server).await.map_err(|why| why.to_string())?;
     found.retain(|replica| seen.spec.node(&replica.node).is_some());
     Ok(found)

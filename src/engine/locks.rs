@@ -170,7 +170,17 @@ pub fn held(name: &NodeName, by: &str) -> Error {
 
 /// The first observed lock: its node and its holder.
 pub fn holder_seen(survey: &Survey) -> Option<(&NodeName, String)> {
-    survey.observations.iter().find_map(|(name, observation)| match observation {
+    holder_among(&survey.observations)
+}
+
+/// # Errors
+/// Another run has locked one of these nodes.
+pub fn refuse_during_a_run(observations: &BTreeMap<NodeName, Observation>) -> Result<(), Error> {
+    holder_among(observations).map_or(Ok(()), |(node, by)| Err(held(node, &by)))
+}
+
+fn holder_among(observations: &BTreeMap<NodeName, Observation>) -> Option<(&NodeName, String)> {
+    observations.iter().find_map(|(name, observation)| match observation {
         Observation::Seen(seen) => {
             let words = seen.facts.runs.lock_holder.as_deref()?;
             Some((name, Holder::read(words)))

@@ -27,7 +27,7 @@ pub use change::{Change, refuse_in_between};
 pub use desired::{Desired, Means, Reach};
 pub use execute::Connections;
 pub use failure::Failure;
-pub use locks::Quorum;
+pub use locks::{Quorum, refuse_during_a_run};
 pub use operator::Operator;
 pub use session::{Approval, Mode, Session};
 pub use survey::{Keep, Survey, ask_patiently};

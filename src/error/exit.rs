@@ -11,7 +11,7 @@ pub enum ExitStatus {
     Failed,
     /// 2: invalid arguments or configuration; nothing was attempted.
     Usage,
-    /// 3: changes are pending (`plan --exit-code`).
+    /// 3: changes are pending (`plan --exit-code`), or there are findings (`scan --exit-code`).
     Pending,
     /// 4: some nodes failed or could not be reached.
     Partial,

@@ -31,6 +31,12 @@ pub fn cluster(document: &Document<'_>, raw: raw::Inventory) -> Option<ClusterSp
     raw.ssh_config.warnings().iter().for_each(|warning| tracing::warn!("{warning}"));
     let given = raw.cluster;
     let mut spec = ClusterSpec::new(given.name?.value, given.kubernetes?.value, nodes?);
+    spec.pools = raw.pools.into_iter().map(|pool| pool.whole).collect::<Option<_>>()?;
+    for node in &mut spec.nodes {
+        if let Some(pool) = spec.pools.iter().find(|pool| node.pool.as_ref() == Some(&pool.name)) {
+            pool.apply_to(node);
+        }
+    }
     if !given.pod_cidrs.is_empty() {
         spec.pod_cidrs = Families::new(given.pod_cidrs.iter().map(|cidr| cidr.value)).ok()?;
     }
@@ -196,6 +202,8 @@ fn node(raw: raw::Node, logins: &Logins<'_>) -> Option<NodeSpec> {
         etcd_witness: raw.etcd_witness.map(|witness| witness.value),
         node_ips,
         ssh,
+        pool: raw.pool.map(|pool| pool.value),
+        price: raw.price,
     })
 }
 

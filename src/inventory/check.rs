@@ -5,6 +5,7 @@ mod flags;
 mod manifests;
 mod networks;
 mod nodes;
+mod pools;
 mod runtime;
 mod security;
 mod ssh;
@@ -18,6 +19,7 @@ use crate::diag::toml::Document;
 /// so only present values are compared.
 pub fn all(document: &Document<'_>, raw: &Inventory, count: Count) {
     nodes::check(document, raw, count);
+    pools::check(document, raw);
     workers::check(document, raw);
     networks::check(document, raw);
     endpoint::check(document, raw);

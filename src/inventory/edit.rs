@@ -7,10 +7,12 @@ use toml_edit::{Array, ArrayOfTables, DocumentMut, InlineTable, Item, Table, Tab
 use crate::model::backup::Schedule;
 use crate::model::ca::CaDigest;
 use crate::model::etcd::EtcdLayout;
+use crate::model::host_key::HostKey;
 use crate::model::label::LabelValue;
 use crate::model::name::{Host, NodeName};
 use crate::model::net::Families;
 use crate::model::node::Role;
+use crate::model::pool::PoolName;
 use crate::model::version::KubeVersion;
 
 /// A node to add to an inventory.
@@ -22,16 +24,25 @@ pub struct NewNode {
     pub node_ips: Option<Families<IpAddr>>,
     pub role: Role,
     pub zone: Option<LabelValue>,
+    pub pool: Option<PoolName>,
+    pub host_key: Option<HostKey>,
 }
 
 impl NewNode {
+    /// A node with only the required keys.
+    pub fn new(name: NodeName, address: Host, role: Role) -> Self {
+        Self { name, address, role, node_ips: None, zone: None, pool: None, host_key: None }
+    }
+
     fn pairs(&self) -> impl Iterator<Item = (&'static str, Value)> {
-        let all: [(_, Option<Value>); 5] = [
+        let all: [(_, Option<Value>); 7] = [
             ("name", Some(self.name.to_string().into())),
             ("address", Some(self.address.to_string().into())),
             ("role", Some(self.role.to_string().into())),
             ("zone", self.zone.as_ref().map(|zone| zone.to_string().into())),
             ("node-ip", self.node_ips.as_ref().map(node_ip)),
+            ("pool", self.pool.as_ref().map(|pool| pool.to_string().into())),
+            ("host-key", self.host_key.as_ref().map(|key| key.to_string().into())),
         ];
         all.into_iter().filter_map(|(key, value)| Some((key, value?)))
     }
@@ -327,6 +338,8 @@ mod tests {
 
     fn new() -> NewNode {
         NewNode {
+            pool: None,
+            host_key: None,
             name: name("w3"),
             address: "10.0.0.9".parse().unwrap(),
             node_ips: None,

@@ -153,6 +153,21 @@ pub const KEYS: &[Key] = &[
     key("node.etcd-witness", Rolling, "kbootstrap chooses a worker", "true makes this worker the etcd witness, false rules it out"),
     key("node.node-ip", Fixed, "`address`, if that is an IP", "IP that other nodes reach it by; for dual-stack, one per IP family"),
     key("node.ssh", Live, "[ssh]", "overrides keys of [ssh] for this node"),
+    key("node.price", Live, "that of its pool", "what it costs in a month, for `kbootstrap cost`"),
+    key("node.pool", Live, "none", "the pool that it belongs to; `kbootstrap autoscale` may remove it, and delete its machine"),
+    key("pool.name", Live, "", "name of a pool of workers for `kbootstrap autoscale`"),
+    key("pool.cpu", Live, "", "CPUs of one machine"),
+    key("pool.memory", Live, "", "memory of one machine, such as 8Gi"),
+    key("pool.min", Live, "0", "the fewest nodes"),
+    key("pool.max", Live, "all spares; required with `create`", "the most nodes"),
+    key("pool.spares", Live, "none", "IPs of bare machines that it may use"),
+    key("pool.create", Live, "none", "instead of `spares`, a program with arguments that creates a machine"),
+    key("pool.delete", Live, "none", "a program with arguments that deletes a machine"),
+    key("pool.idle", Live, "10m", "how long a node must be idle before it's removed"),
+    key("pool.zone", Live, "none", "failure zone of its nodes"),
+    key("pool.labels", Live, "none", "labels of its nodes, besides kbootstrap/pool"),
+    key("pool.taints", Live, "none", "taints of its nodes"),
+    key("pool.price", Live, "none", "what one machine costs in a month"),
 ];
 
 /// The key at this path. A node's `ssh` keys are those of `[ssh]`.
@@ -163,7 +178,7 @@ pub fn find(path: &str) -> Option<&'static Key> {
 
 /// The header of a table in the inventory.
 pub fn header(table: &str) -> String {
-    let is_list = ["node", "platform.manifests"].contains(&table);
+    let is_list = ["node", "platform.manifests", "pool"].contains(&table);
     if is_list { format!("[[{table}]]") } else { format!("[{table}]") }
 }
 

@@ -31,6 +31,8 @@ use crate::model::name::{ClusterName, DnsName, Host, Namespace, NodeName, SetNam
 use crate::model::net::Cidr;
 use crate::model::oidc::{Issuer, NamePrefix, TokenText};
 use crate::model::package::{BaseUrl, KeyFingerprint, KeyUrl, PackageName, PackageVersion};
+use crate::model::pool::{self, PoolName};
+use crate::model::price::Price;
 use crate::model::proxy::{NoProxy, ProxyUrl};
 use crate::model::release::Release;
 use crate::model::s3::{S3Endpoint, S3Prefix, S3Word};
@@ -62,6 +64,7 @@ pub struct Inventory {
     pub components: Vec<At<Component>>,
     pub manifests: Vec<Manifests>,
     pub nodes: Vec<Node>,
+    pub pools: Vec<Pool>,
     /// Files that `ssh` reads, the operator's own first; empty if the operator has no home folder.
     pub default_known_hosts: Vec<PathBuf>,
     /// The operator's `~/.ssh/config`.
@@ -281,6 +284,19 @@ pub struct Node {
     /// Whether one of its addresses was refused.
     pub node_ip_refused: bool,
     pub ssh: Ssh,
+    pub pool: Option<At<PoolName>>,
+    pub price: Option<Price>,
+}
+
+/// `[[pool]]`
+#[derive(Debug)]
+pub struct Pool {
+    pub name: Option<At<PoolName>>,
+    pub spares: Vec<At<IpAddr>>,
+    pub labels: Vec<(At<LabelKey>, LabelValue)>,
+    pub taints: Vec<At<Taint>>,
+    /// `None` if it has problems.
+    pub whole: Option<pool::Pool>,
 }
 
 impl Node {

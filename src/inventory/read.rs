@@ -3,6 +3,7 @@
 mod coredns;
 mod node;
 mod platform;
+mod pool;
 mod runtime;
 mod ssh;
 mod tables;
@@ -67,6 +68,7 @@ pub fn inventory(document: &Document<'_>, places: &Places) -> Inventory {
             raw.nodes = value.array().iter().filter_map(|v| Some(node::node(v.table()?, places))).collect();
         }
     }
+    raw.pools = root.tables("pool").into_iter().map(|table| pool::pool(table, places)).collect();
     root.finish(elsewhere);
     raw
 }

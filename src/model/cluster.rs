@@ -22,6 +22,7 @@ use super::mirror::ImagesSpec;
 use super::name::{ClusterName, DnsName, Host, NodeName};
 use super::net::{Cidr, Families, Family, HasFamily};
 use super::oidc::OidcSpec;
+use super::pool::{Pool, PoolName};
 use super::proxy::ProxySpec;
 use super::release::Release;
 use super::s3::S3Spec;
@@ -117,9 +118,15 @@ pub struct ClusterSpec {
     pub ca: Vec<CaDigest>,
     /// The machines, in inventory order.
     pub nodes: Vec<NodeSpec>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub pools: Vec<Pool>,
 }
 
 impl ClusterSpec {
+    pub fn pool(&self, name: &PoolName) -> Option<&Pool> {
+        self.pools.iter().find(|pool| pool.name == *name)
+    }
+
     /// The CA files that API servers get, each with the name of its table in the inventory.
     pub fn ca_files(&self) -> impl Iterator<Item = (&'static str, &CaFile)> {
         let oidc = self.oidc.iter().filter_map(|oidc| Some(("oidc", oidc.ca.as_ref()?)));
@@ -172,6 +179,7 @@ impl ClusterSpec {
             authorization: None,
             overrides: Overrides::default(),
             components: Vec::new(),
+            pools: Vec::new(),
             playbook: None,
             manifests: Vec::new(),
             sets: None,

@@ -96,7 +96,7 @@ impl ImageTag {
 }
 
 /// `sha256:` and 64 lower-case hex digits.
-fn is_sha256(digest: &str) -> bool {
+pub fn is_sha256(digest: &str) -> bool {
     let digits = digest.strip_prefix("sha256:").unwrap_or_default();
     digits.len() == 64 && digits.bytes().all(|b| matches!(b, b'0'..=b'9' | b'a'..=b'f'))
 }

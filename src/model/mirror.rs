@@ -83,6 +83,11 @@ impl Mirror {
         self.parts().1
     }
 
+    /// What stands for the registry in the names of its images: `HOST/PATH`.
+    pub fn prefix(&self) -> &str {
+        self.0.split_once("://").map_or("", |(_, rest)| rest).trim_end_matches('/')
+    }
+
     /// Whether connections are encrypted.
     pub fn is_encrypted(&self) -> bool {
         self.parts().0 == "https"

@@ -10,6 +10,8 @@ use super::host_key::HostKey;
 use super::label::{LabelKey, LabelValue, Taint};
 use super::name::{Host, NodeName};
 use super::net::Families;
+use super::pool::PoolName;
+use super::price::Price;
 use super::runtime::RuntimeKind;
 
 /// The role of a node.
@@ -84,6 +86,10 @@ pub struct NodeSpec {
     pub node_ips: Families<IpAddr>,
     /// How to log in, resolved from `[ssh]` and the node's own settings.
     pub ssh: SshSettings,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pool: Option<PoolName>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub price: Option<Price>,
 }
 
 impl NodeSpec {
@@ -102,6 +108,8 @@ impl NodeSpec {
             etcd_witness: None,
             node_ips: Families::one(address),
             ssh: SshSettings::default(),
+            pool: None,
+            price: None,
         }
     }
 

@@ -1,4 +1,4 @@
-//! Kubernetes quantities (`100m`, `1Gi`, `1e3`), for comparing two of them.
+//! Kubernetes quantities: `100m`, `1Gi`, `1e3`.
 
 /// An exact number of billionths. `n` is the smallest unit in Kubernetes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -48,6 +48,20 @@ impl Quantity {
         let scaled = number(whole)?.checked_mul(scale)?.checked_add(number(fraction)?)?.checked_mul(unit)?;
         let value = (scaled % scale == 0).then_some(scaled / scale)?;
         Some(Self(if negative { -value } else { value }))
+    }
+
+    /// In thousandths, rounded up as the scheduler does.
+    pub fn millis(self) -> u64 {
+        self.in_units_of(1_000_000)
+    }
+
+    /// As a whole number, rounded up.
+    pub fn whole(self) -> u64 {
+        self.in_units_of(GIGA)
+    }
+
+    fn in_units_of(self, unit: i128) -> u64 {
+        u64::try_from(self.0.max(0).unsigned_abs().div_ceil(unit.unsigned_abs())).unwrap_or(u64::MAX)
     }
 
     /// Whether both texts are quantities with the same value.

@@ -3,6 +3,7 @@
 pub mod away;
 mod basis;
 mod build;
+pub mod capacity;
 pub mod check;
 pub mod convert;
 pub mod damage;

@@ -1,7 +1,9 @@
-//! The user's own programs that render manifests.
+//! The user's own programs: those that render manifests, create machines or scan images.
 
 mod helm;
 mod kustomize;
+pub mod machines;
+pub mod trivy;
 
 use std::io::{self, Read, Seek};
 use std::path::Path;

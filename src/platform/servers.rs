@@ -5,6 +5,7 @@
 pub mod alerts;
 mod http;
 pub mod logs;
+pub mod metrics;
 pub mod proxy;
 
 use crate::model::{observe::Read, server::Server};

@@ -2,10 +2,12 @@
 //! standard error, both through [`mod@print`].
 
 mod audit;
+mod autoscale;
 mod backups;
 mod bars;
 mod bytes;
 mod certificates;
+mod cost;
 mod etcd;
 mod facts;
 pub mod json;
@@ -21,16 +23,20 @@ mod platform;
 mod preflight;
 pub mod print;
 mod report;
+mod sarif;
+mod scan;
 mod screen;
 mod status;
 mod summary;
 mod table;
 
 pub use audit::{AuditOutcome, AuditRow, audit};
+pub use autoscale::autoscale;
 pub use backups::{BackupRow, backup_schedule, backups};
 pub use bars::Bars;
 pub use bytes::{Bytes, bytes};
 pub use certificates::{CertificateRow, certificates};
+pub use cost::{cost, cost_csv};
 pub use etcd::{EtcdMemberRow, etcd_members};
 pub use facts::facts;
 pub use junit::junit;
@@ -43,6 +49,8 @@ pub use plan::{Detail, nothing_to_change, notice, plan_tree};
 pub use platform::platform;
 pub use preflight::preflight;
 pub use report::{report, run_line};
+pub use sarif::sarif;
+pub use scan::scan;
 pub use screen::Screen;
 pub use status::{ClusterState, EtcdStatus, NodeState, NodeStatus, Status, problems_first, status};
 pub use summary::{Row, ready, summary};

@@ -26,10 +26,25 @@ fn alerts_fire_for_their_faults() {
     let rules = shown.split_once("  alerts.yml: |\n").and_then(|(_, rest)| rest.split_once("\n---\n")).expect(&shown).0;
     fs::write(folder.path().join("alerts.yml"), rules).unwrap();
     fs::write(folder.path().join("test.yml"), include_str!("platform/alerts.yml")).unwrap();
+    promtool(folder.path());
+}
+
+fn promtool(folder: &std::path::Path) {
     let promtool = env::var_os("KBOOTSTRAP_TEST_PROMTOOL").unwrap_or_else(|| "promtool".into());
-    let ended = Command::new(promtool).args(["test", "rules", "test.yml"]).current_dir(&folder).output();
+    let ended = Command::new(promtool).args(["test", "rules", "test.yml"]).current_dir(folder).output();
     let ended = ended.expect("promtool is installed: `tests/run it` does that");
     assert!(ended.status.success(), "{}", String::from_utf8_lossy(&[ended.stdout, ended.stderr].concat()));
+}
+
+/// A Deployment gets new pods after four hours, and one container is younger than half of the history.
+#[test]
+fn history_of_a_workload_outlasts_its_pods() {
+    let folder = tempfile::tempdir().unwrap();
+    let [cpu, memory] = kbootstrap::platform::servers::metrics::history_queries(6 * 3600);
+    let test =
+        include_str!("platform/history.yml").replace("@CPU@", &format!("round({cpu})")).replace("@MEMORY@", &memory);
+    fs::write(folder.path().join("test.yml"), test).unwrap();
+    promtool(folder.path());
 }
 
 #[test]

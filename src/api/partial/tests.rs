@@ -1,6 +1,7 @@
 use serde_json::json;
 
 use super::*;
+use crate::api::load::volume::PersistentVolume;
 
 #[test]
 fn relevant_fields_of_a_node_are_read() {

@@ -125,11 +125,9 @@ impl Add {
                         .hint("pass the IP that other nodes reach it by, with --node-ip"));
                 }
                 None => new.push(NewNode {
-                    name: name.clone(),
-                    address: address.clone(),
                     node_ips: node_ips.cloned(),
-                    role: self.role,
                     zone: self.zone.clone(),
+                    ..NewNode::new(name.clone(), address.clone(), self.role)
                 }),
                 Some(there) if there.role != self.role => {
                     return Err(failed(name).cause(format!("{file} lists it as a {}", there.role)).hint(format!(

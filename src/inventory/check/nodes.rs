@@ -8,6 +8,7 @@ use crate::inventory::Count;
 use crate::inventory::raw::{Inventory, Node};
 use crate::model::cluster::Role;
 use crate::model::etcd::EtcdLayout;
+use crate::model::label::{LabelKey, LabelValue, Taint};
 
 pub fn check(document: &Document<'_>, raw: &Inventory, count: Count) {
     differ(document, "name", "name", raw.nodes.iter().filter_map(|node| text(node.name.as_ref())));
@@ -21,8 +22,8 @@ pub fn check(document: &Document<'_>, raw: &Inventory, count: Count) {
     let ips = by_default.into_iter().chain(given).flat_map(Node::ips).filter(|ip| !doubled.contains(&ip.span.start));
     differ(document, "node-ip", "`node-ip`", ips.map(|ip| ip.map(|ip| ip.to_string())));
     for node in &raw.nodes {
-        labels(document, node);
-        taints(document, node);
+        labels(document, &node.labels);
+        taints(document, &node.taints);
     }
     if document.is_whole() {
         control_planes(document, raw, count);
@@ -74,7 +75,7 @@ fn control_planes(document: &Document<'_>, raw: &Inventory, allowed: Count) {
     let stacked = raw.etcd.layout.as_ref().is_some_and(|layout| layout.value == EtcdLayout::Stacked);
     let may_be_witness = |node: &Node| {
         let worker = node.role.as_ref().is_some_and(|role| role.value == Role::Worker);
-        worker && node.etcd_witness.as_ref().is_none_or(|witness| witness.value)
+        worker && node.pool.is_none() && node.etcd_witness.as_ref().is_none_or(|witness| witness.value)
     };
     let witness = !stacked && raw.nodes.iter().any(may_be_witness);
     if count % 2 == 1 || witness || allowed == Count::Any {
@@ -122,8 +123,8 @@ fn witness(document: &Document<'_>, raw: &Inventory) {
 }
 
 /// Refuses labels that other programs set.
-fn labels(document: &Document<'_>, node: &Node) {
-    for (key, _) in &node.labels {
+pub(super) fn labels(document: &Document<'_>, labels: &[(At<LabelKey>, LabelValue)]) {
+    for (key, _) in labels {
         let hint = match key.value.as_str() {
             "topology.kubernetes.io/zone" | "failure-domain.beta.kubernetes.io/zone" => "use the node's `zone`",
             "kubernetes.io/hostname" => "the kubelet sets it to the node's `name`",
@@ -137,9 +138,9 @@ fn labels(document: &Document<'_>, node: &Node) {
 }
 
 /// Kubernetes identifies a taint by key and effect: two that differ only in their value are the same taint.
-fn taints(document: &Document<'_>, node: &Node) {
+pub(super) fn taints(document: &Document<'_>, taints: &[At<Taint>]) {
     let mut seen = BTreeMap::new();
-    for taint in &node.taints {
+    for taint in taints {
         let id = (&taint.value.key, taint.value.effect);
         if let Some(first) = seen.insert(id, taint.span.clone()) {
             let message = format!("the taint `{}` with effect {} is set twice", id.0, id.1);

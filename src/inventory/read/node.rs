@@ -12,6 +12,7 @@ use crate::model::cluster::{Role, RuntimeKind};
 use crate::model::invalid::Invalid;
 use crate::model::label::{LabelKey, LabelValue};
 use crate::model::name::Destination;
+use crate::model::price::Price;
 
 /// One node.
 pub fn node(mut table: Table<'_>, places: &Places) -> Node {
@@ -36,12 +37,24 @@ pub fn node(mut table: Table<'_>, places: &Places) -> Node {
         node_ip_refused: node_ips.len() < ips.len(),
         node_ips,
         ssh: table.table("ssh").map(|ssh| ssh::settings(ssh, places)).unwrap_or_default(),
+        pool: table.parsed("pool"),
+        price: price(&mut table),
     };
     table.finish(elsewhere);
     node
 }
 
-fn zone(table: &mut Table<'_>) -> Option<At<LabelValue>> {
+pub(super) fn price(table: &mut Table<'_>) -> Option<Price> {
+    let value = table.value("price")?;
+    let price = value.json()?.as_f64().and_then(Price::of);
+    if price.is_none() {
+        let why = Invalid::new("a price must be a number between 0 and a billion");
+        value.refuse(&why.hint("write it without quotes and currency: `price = 24.50`"));
+    }
+    price
+}
+
+pub(super) fn zone(table: &mut Table<'_>) -> Option<At<LabelValue>> {
     let value = table.value("zone")?;
     let zone = value.parsed::<LabelValue>()?;
     if zone.value.as_str().is_empty() {
@@ -51,7 +64,7 @@ fn zone(table: &mut Table<'_>) -> Option<At<LabelValue>> {
     Some(zone)
 }
 
-fn labels(table: &Table<'_>) -> Vec<(At<LabelKey>, LabelValue)> {
+pub(super) fn labels(table: &Table<'_>) -> Vec<(At<LabelKey>, LabelValue)> {
     let mut labels = Vec::new();
     for (key, value) in table.entries() {
         let text = value.parsed::<LabelValue>();

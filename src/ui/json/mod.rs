@@ -27,7 +27,8 @@ pub use status::status;
 
 use serde::Serialize;
 
-use crate::model::{event::Stamped, former, server::LogRow};
+use crate::model::{event::Stamped, former, scan::Scan, server::LogRow};
+use crate::plan::capacity::{autoscale::Decision, cost::Cost};
 
 /// One event (`kbootstrap.event/v1`).
 #[derive(Serialize)]
@@ -43,6 +44,26 @@ pub struct EventLine<'a> {
 /// One line for each row (`kbootstrap.log/v1`).
 pub fn logs(rows: &[LogRow]) -> String {
     rows.iter().map(|row| format!("{}\n", serde_json::json!({"schema": "kbootstrap.log/v1", "fields": row}))).collect()
+}
+
+/// A result, with the name of its schema.
+#[derive(Serialize)]
+pub struct Document<'a, T> {
+    schema: &'static str,
+    #[serde(flatten)]
+    content: &'a T,
+}
+
+pub fn autoscale(content: &Decision) -> serde_json::Value {
+    serde_json::json!(Document { schema: "kbootstrap.autoscale/v1", content })
+}
+
+pub fn cost(content: &Cost) -> Document<'_, Cost> {
+    Document { schema: "kbootstrap.cost/v1", content }
+}
+
+pub fn scan(content: &Scan) -> Document<'_, Scan> {
+    Document { schema: "kbootstrap.scan/v1", content }
 }
 
 /// Adds the schema to an event.

@@ -67,6 +67,16 @@ fn starts(lab: &Lab) -> String {
     lab.kubectl("cp1", "-n store exec db-0 -- cat /data/starts").success()
 }
 
+/// Builds the images of `load-balancer`, `gateway` and `certificates`, and saves their downloads.
+pub fn save_published_manifests() {
+    build_assets(&["metallb", "traefik", "cert-manager"]);
+    save(&asset("metallb", "metallb-native.yaml"));
+    for name in ["traefik", "cert-manager"] {
+        let definitions = fs::read_dir(asset(name, "crds")).expect("a folder");
+        definitions.for_each(|file| save(&file.expect("a file").path()));
+    }
+}
+
 /// Puts a published manifest into the cache, as users do without internet access.
 pub fn save(published: &Path) {
     let mut sum = Command::new("sha256sum");

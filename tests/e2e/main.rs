@@ -8,6 +8,7 @@ mod lab;
 mod recording;
 
 mod acceptance;
+mod autoscale;
 mod by_hand;
 mod catalogue;
 mod certs;
@@ -38,6 +39,8 @@ mod old_etcd;
 mod outages;
 mod own_network;
 mod platform;
+mod policies;
+mod production;
 mod proxy;
 mod refusals;
 mod releases;

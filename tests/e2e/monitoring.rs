@@ -28,6 +28,7 @@ fn the_cluster_is_watched() {
         .stage("dashboards", || every_query_has_data(lab))
         .stage("nothing is exposed", || nothing_is_exposed(lab))
         .stage("no line is lost", || logs::no_line_is_lost(lab, outside))
+        .stage("cost", || cost_knows_use_and_history(lab))
         .stage("upgrade", || only_the_heartbeat_fires_in_an_upgrade(lab, outside))
         .stage("intrusions", || logs::intrusions_raise_alerts(lab, outside))
         .stage("one query finds all sources", || logs::one_query_finds_all_sources(lab))
@@ -49,7 +50,16 @@ fn first_up_installs_both(lab: &Lab) {
 }
 
 fn apply(lab: &Lab, yaml: &str) {
-    lab.kubectl("cp1", &format!("apply -f - <<'Y'\n{yaml}\nY")).success();
+    lab.apply(yaml).success();
+}
+
+fn cost_knows_use_and_history(lab: &Lab) {
+    lab.edit_inventory(|text| text.replace("\nrole = ", "\nprice = 10\nrole = "));
+    until("pods without requests get some", MINUTES, || {
+        let cost: Value = serde_json::from_str(&lab.kb("cost --history 5m --output json").success()).expect("JSON");
+        assert!(cost["rows"][0]["used"]["memory_bytes"].as_u64() > Some(0), "{cost}");
+        cost["requests"][0]["better"]["memory_bytes"].as_u64() > Some(0)
+    });
 }
 
 fn all_targets_are_up(lab: &Lab) {

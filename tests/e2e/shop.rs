@@ -4,7 +4,7 @@ use std::fs;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::catalogue::save;
+use crate::catalogue::save_published_manifests;
 use crate::lab::{Lab, Outcome, Shape, asset, build_assets, until};
 use crate::platform::up;
 use crate::versions::{NEWEST, release};
@@ -26,12 +26,8 @@ const NAMESPACE: &str = "apiVersion: v1\nkind: Namespace\nmetadata: {name: shop}
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn sample_application_has_a_certificate_and_scales() {
-    build_assets(&["image-metrics", "image-storage", "metallb", "traefik", "cert-manager"]);
-    save(&asset("metallb", "metallb-native.yaml"));
-    for name in ["traefik", "cert-manager"] {
-        let definitions = fs::read_dir(asset(name, "crds")).expect("a folder");
-        definitions.for_each(|file| save(&file.expect("a file").path()));
-    }
+    build_assets(&["image-metrics", "image-storage"]);
+    save_published_manifests();
     build_assets(&[&release(NEWEST)]);
     let lab = Lab::up("shop", Shape::of(1, 2));
     let folder = lab.folder().join("shop");

@@ -3,8 +3,8 @@
 use crate::lab::{Lab, Shape, Stages, members::Members};
 use crate::restore::Backup;
 use crate::{
-    catalogue, certs, charts, convert, etcd_faults, half_done, maintenance, old_etcd, own_network, platform, refusals,
-    rotate_ca, secrets, secrets_at_rest, witness,
+    autoscale, catalogue, certs, charts, convert, etcd_faults, half_done, maintenance, old_etcd, own_network, platform,
+    policies, refusals, rotate_ca, secrets, secrets_at_rest, witness,
 };
 
 /// It begins with the oldest containerd, and with an image of etcd that has no etcdutl.
@@ -65,6 +65,21 @@ fn own_network_and_charts() {
         .stage("up with a pod network of the user", || own_network::first_up_succeeds(lab))
         .stage("a chart from a folder", || charts::sample_application_is_installed_changed_and_pruned(lab))
         .stage("published charts", || charts::published_charts_work_at_the_first_try(lab))
+        .end();
+}
+
+/// It begins as a control plane alone, with w1 as a spare machine.
+#[test]
+fn pool_and_policies() {
+    let lab = &Lab::beside_another("pool", Shape::of(1, 1));
+    Stages::on("pool")
+        .stage("up", || autoscale::up_without_the_spare(lab))
+        .stage("autoscale", || autoscale::waiting_pods_get_a_spare(lab))
+        .stage("cost", || autoscale::cost_adds_up(lab))
+        .stage("an idle node leaves", || autoscale::idle_node_leaves(lab))
+        .stage("allowed registries", || policies::other_images_are_refused(lab))
+        .stage("isolated namespaces", || policies::traffic_is_denied_by_default(lab))
+        .stage("machines are created and deleted", || autoscale::no_machine_is_leaked(lab))
         .end();
 }
 

@@ -118,6 +118,9 @@ impl Lab {
 
     fn in_turn(name: &str, shape: Shape, turn: Turn) -> Lab {
         let started = Instant::now();
+        if stages::continued().is_some() {
+            return Lab { name: name.to_string(), started, turn };
+        }
         let mut arguments =
             vec!["up".to_string(), "--id".into(), turn.id.clone(), format!("--owner={}", std::process::id())];
         arguments.extend(shape.arguments());
@@ -223,6 +226,11 @@ impl Lab {
     /// Runs `kubectl` on a control plane.
     pub fn kubectl(&self, node: &str, arguments: &str) -> Outcome {
         self.ssh(node, &format!("sudo kubectl --kubeconfig /etc/kubernetes/admin.conf {arguments}"))
+    }
+
+    /// Applies manifests through cp1.
+    pub fn apply(&self, yaml: &str) -> Outcome {
+        self.kubectl("cp1", &format!("apply -f - <<'Y'\n{yaml}\nY"))
     }
 
     /// The ssh client with the lab's configuration, for options that [`Lab::ssh`] doesn't have.

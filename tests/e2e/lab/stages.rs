@@ -10,15 +10,23 @@ use std::time::Instant;
 pub struct Stages {
     cluster: &'static str,
     failure: Option<Box<dyn Any + Send>>,
+    /// The stage to continue with, until it's reached.
+    first: Option<String>,
+}
+
+/// The stage that continues on the lab of a failed test.
+pub fn continued() -> Option<String> {
+    std::env::var("KBOOTSTRAP_TEST_FROM").ok()
 }
 
 impl Stages {
     pub fn on(cluster: &'static str) -> Self {
-        Self { cluster, failure: None }
+        Self { cluster, failure: None, first: continued() }
     }
 
     pub fn stage(mut self, name: &str, work: impl FnOnce()) -> Self {
-        let result = if self.failure.is_some() {
+        self.first.take_if(|first| first == name);
+        let result = if self.failure.is_some() || self.first.is_some() {
             "not run".to_owned()
         } else {
             let began = Instant::now();
@@ -34,6 +42,7 @@ impl Stages {
     /// # Panics
     /// If a stage has failed.
     pub fn end(self) {
+        assert_eq!(self.first, None, "there is no such stage");
         if let Some(failure) = self.failure {
             resume_unwind(failure);
         }

@@ -37,7 +37,7 @@ if [ "${1-}" = ubuntu ]; then
 else
   # The packages of src/render/packages.rs, with everything that they need.
   in_apt install --download-only --no-install-recommends ca-certificates conntrack curl ebtables ethtool iproute2 iptables kmod \
-    socat util-linux containerd runc haproxy age chrony
+    socat util-linux containerd runc haproxy age chrony open-iscsi nfs-common
   # For a lab inside the VM (LAB_TOOLS in lib/host.sh).
   in_apt install --download-only --no-install-recommends systemd-container nginx-light docker-registry dnsmasq-base jq
   publish trixie

@@ -2,9 +2,12 @@
 //
 // Signatures are checked by the code of MinIO, as the module below has it. Like AWS with object lock, it needs a correct
 // Content-MD5. The bucket "elsewhere" is in another region.
+//
+// With "memory" as its folder, it has the whole API of the module instead, and the bucket "backups".
 package main
 
 import (
+	"context"
 	"crypto/md5"
 	"crypto/sha256"
 	"encoding/base64"
@@ -17,6 +20,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/rclone/gofakes3"
+	"github.com/rclone/gofakes3/s3mem"
 	"github.com/rclone/gofakes3/signature"
 )
 
@@ -25,7 +30,15 @@ func main() {
 		log.Fatal("usage: s3 ADDRESS FOLDER KEY-ID SECRET")
 	}
 	folder := os.Args[2]
-	signature.StoreKeys(map[string]string{os.Args[3]: os.Args[4]})
+	keys := map[string]string{os.Args[3]: os.Args[4]}
+	if folder == "memory" {
+		backend := s3mem.New()
+		if err := backend.CreateBucket(context.Background(), "backups"); err != nil {
+			log.Fatal(err)
+		}
+		log.Fatal(http.ListenAndServe(os.Args[1], gofakes3.New(backend, gofakes3.WithV4Auth(keys)).Server()))
+	}
+	signature.StoreKeys(keys)
 	log.Fatal(http.ListenAndServe(os.Args[1], http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/elsewhere/") {
 			http.Error(w, "PermanentRedirect", http.StatusMovedPermanently)

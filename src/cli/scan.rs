@@ -107,8 +107,8 @@ impl Scan {
         let found =
             image.source(images).map_err(|why| why.to_string()).and_then(|it| trivy::scan(&it, &image.platform));
         let error = found.as_ref().err().cloned();
-        let mut findings = found.unwrap_or_default();
+        let (mut findings, note) = found.unwrap_or_default();
         findings.retain(|it| it.severity <= self.severity && (it.fixed.is_some() || !self.fixable));
-        Scanned { image: image.clone(), findings, error }
+        Scanned { image: image.clone(), findings, note, error }
     }
 }

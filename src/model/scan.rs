@@ -57,20 +57,28 @@ pub struct Image {
     /// As in the pod.
     #[serde(rename = "image")]
     pub name: String,
-    /// `None` if no node has told it. Then its tag is scanned.
+    /// `None` if neither the pod nor its node has told it. Then its tag is scanned.
     pub digest: Option<String>,
     pub platform: String,
 }
 
 impl Image {
-    /// Only the digest is taken from the node, so that it can't send Trivy to another host.
+    /// Only the digest is taken from the node, so that it can't send Trivy to another host. A node that has pulled the same
+    /// image under two names may report the other one, with a digest that this repository doesn't have.
     fn of(container: &Container, architecture: &str) -> Self {
-        let digest = container.image_id.rsplit_once('@').map(|(_, digest)| digest).filter(|it| is_sha256(it));
+        let named = Name::of(&container.image);
+        let running = Name::of(container.image_id.trim_start_matches("docker-pullable://"));
+        let digest = named.digest.or(running.digest.filter(|_| running.repository() == named.repository()));
         Self {
             name: container.image.clone(),
-            digest: digest.map(str::to_owned),
+            digest: digest.filter(|it| is_sha256(it)).map(str::to_owned),
             platform: format!("linux/{architecture}"),
         }
+    }
+
+    /// With its registry, and without a tag or digest.
+    pub fn repository(&self) -> String {
+        Name::of(&self.name).repository()
     }
 
     /// Where the nodes have pulled it from.
@@ -78,14 +86,34 @@ impl Image {
     /// # Errors
     /// Its name is invalid.
     pub fn source(&self, images: &ImagesSpec) -> Result<ImageRef, Invalid> {
-        let (named, pinned) = self.name.split_once('@').map_or((&*self.name, None), |(name, it)| (name, Some(it)));
-        let (name, tag) = named.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).unwrap_or((named, "latest"));
-        let is_host = |(host, _): &(&str, &str)| host.contains(['.', ':']) || *host == "localhost";
-        let (registry, path) = name.split_once('/').filter(is_host).unwrap_or(("docker.io", name));
-        let library = if registry == "docker.io" && !path.contains('/') { "library/" } else { "" };
+        let Name { registry, path, tag, digest } = Name::of(&self.name);
         let registry = images.mirror(registry).map_or(registry, |mirror| mirror.prefix());
-        let version = pinned.or(self.digest.as_deref()).map_or(format!(":{tag}"), |digest| format!("@{digest}"));
-        ImageRef::new(format!("{registry}/{library}{path}{version}"))
+        let version = digest.or(self.digest.as_deref()).map_or(format!(":{tag}"), |digest| format!("@{digest}"));
+        ImageRef::new(format!("{registry}/{path}{version}"))
+    }
+}
+
+/// An image's name as runtimes read it: `splitDockerDomain` in github.com/distribution/reference.
+struct Name<'a> {
+    registry: &'a str,
+    path: String,
+    tag: &'a str,
+    digest: Option<&'a str>,
+}
+
+impl<'a> Name<'a> {
+    fn of(text: &'a str) -> Self {
+        let (named, digest) = text.split_once('@').map_or((text, None), |(name, it)| (name, Some(it)));
+        let (name, tag) = named.rsplit_once(':').filter(|(_, tag)| !tag.contains('/')).unwrap_or((named, "latest"));
+        let is_host = |host: &str| host == "localhost" || host.contains(|c| matches!(c, '.' | ':' | 'A'..='Z'));
+        let (registry, path) = name.split_once('/').filter(|(host, _)| is_host(host)).unwrap_or(("docker.io", name));
+        let registry = if registry == "index.docker.io" { "docker.io" } else { registry };
+        let library = if registry == "docker.io" && !path.contains('/') { "library/" } else { "" };
+        Self { registry, path: format!("{library}{path}"), tag, digest }
+    }
+
+    fn repository(&self) -> String {
+        format!("{}/{}", self.registry, self.path)
     }
 }
 
@@ -121,6 +149,8 @@ pub struct Scanned {
     pub image: Image,
     /// The worst come first.
     pub findings: Vec<Finding>,
+    /// Why findings may be missing.
+    pub note: Option<String>,
     /// Why it couldn't be scanned.
     pub error: Option<String>,
 }
@@ -151,12 +181,16 @@ mod tests {
         for (image, id, wanted) in [
             ("nginx", "", "docker.io/library/nginx:latest"),
             ("a/b:1", "docker-pullable://a/b@D", "docker.io/a/b@D"),
-            ("example.com:5000/a", "other.example/b@D", "example.com:5000/a@D"),
+            ("redis:8", "docker.io/library/redis@D", "docker.io/library/redis@D"),
+            ("index.docker.io/redis", "docker-pullable://redis@D", "docker.io/library/redis@D"),
+            ("example.com:5000/a", "example.com:5000/a@D", "example.com:5000/a@D"),
+            ("example.com:5000/a", "other.example/b@D", "example.com:5000/a:latest"),
             ("example.com/a:1", "D", "example.com/a:1"),
             ("quay.io/a/b:1@D", "", "example.com/quay/a/b@D"),
         ] {
             assert_eq!(source(image, id).unwrap(), wanted);
         }
         assert!(source("a b", "").is_err());
+        assert!(source("Myhost/a", "").is_err(), "Trivy would ask Docker Hub");
     }
 }

@@ -5,16 +5,22 @@ use std::collections::BTreeSet;
 use super::{Paint, counted, indented, table};
 use crate::model::scan::{Finding, Scan, Scanned, Severity};
 
-/// Workloads without findings are only counted.
+/// Workloads without findings or notes are only counted.
 pub fn scan(scan: &Scan, least: Severity, paint: Paint) -> String {
     let mut text = String::new();
-    let matters = |it: &Scanned| !it.findings.is_empty() || it.error.is_some();
-    for (workload, Scanned { image, findings, error }) in scan.images().filter(|(_, it)| matters(it)) {
+    let matters = |it: &Scanned| !it.findings.is_empty() || it.note.is_some() || it.error.is_some();
+    for (workload, Scanned { image, findings, note, error }) in scan.images().filter(|(_, it)| matters(it)) {
         let by_tag = if image.digest.is_some() { "" } else { " (by its tag)" };
         let title = format!("{}  {}  {}{by_tag}", workload.namespace, workload.workload, image.name);
         text += &format!("{}\n", paint.bold(indented(&title, 4)));
         if let Some(error) = error {
-            text += &format!("  {}: {}\n\n", paint.red("not scanned"), indented(error, 4));
+            text += &format!("  {}: {}\n", paint.red("not scanned"), indented(error, 4));
+        }
+        if let Some(note) = note {
+            text += &format!("  {}: {}\n", paint.yellow("note"), indented(note, 4));
+        }
+        if findings.is_empty() {
+            text += "\n";
             continue;
         }
         let row = |it: &Finding| {
@@ -32,6 +38,7 @@ pub fn scan(scan: &Scan, least: Severity, paint: Paint) -> String {
     if !failed.is_empty() {
         let failed = counted(failed.len(), "image");
         text += &format!("{failed} couldn't be scanned. For a private registry, run `trivy registry login` first.\n");
+        text += "If it has a CA of its own, set TRIVY_CACERT.\n";
     }
     text
 }

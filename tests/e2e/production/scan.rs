@@ -19,6 +19,8 @@ pub fn findings_are_listed_by_workload(lab: &Lab) {
     let command = |options: &str| {
         let mut command = registry.command(env!("CARGO_BIN_EXE_kbootstrap"));
         command.arg("scan").arg(lab.inventory()).args(options.split_whitespace());
+        // Neither may hide findings.
+        command.env("TRIVY_SEVERITY", "LOW").env("TRIVY_SERVER", "");
         command
     };
     let scan = |options: &str| Outcome::of(command(options));

@@ -342,6 +342,18 @@ mod tests {
     }
 
     #[test]
+    fn the_pod_network_is_never_isolated() {
+        let own = "[network]\nkind = 'none'\n\
+                   [[platform.manifests]]\nname = 'a'\npath = 'a'\nnamespace = 'net'\nphase = 'pod-network'";
+        for name in ["net", "calico-system"] {
+            let policies = format!("policies.isolate = ['{name}']");
+            assert!(components(&policies).is_ok());
+            let refused = components(&format!("{policies}\n{own}")).unwrap_err();
+            assert!(refused.contains("the pod network runs there"), "{refused}");
+        }
+    }
+
+    #[test]
     fn components_need_others() {
         let alone = components("logs = true").unwrap_err();
         assert!(alone.contains("add `local-storage = true` to [platform], or set `logs.storage-class`"), "{alone}");

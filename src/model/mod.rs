@@ -42,6 +42,7 @@ pub mod path;
 pub mod pattern;
 pub mod placement;
 pub mod plan;
+pub mod policies;
 pub mod pool;
 pub mod price;
 pub mod proxy;

@@ -5,10 +5,11 @@ use crate::diag::Problem;
 use crate::diag::toml::{At, Document};
 use crate::inventory::catalogue;
 use crate::inventory::raw::{Inventory, Manifests};
-use crate::model::{cluster::NetworkKind, manifest::Phase, name::SetName};
+use crate::model::{cluster::NetworkKind, manifest::Phase, name::SetName, policies};
 
 pub fn check(document: &Document<'_>, raw: &Inventory) {
     own_network(document, raw);
+    isolated_network(document, raw);
     needs(document, raw);
     let components = raw.components.iter().map(|At { value, span }| (&value.name, span));
     let sets = raw.manifests.iter().filter_map(|set| set.name.as_ref()).map(|At { value, span }| (value, span));
@@ -51,6 +52,19 @@ fn needs(document: &Document<'_>, raw: &Inventory) {
             let problem =
                 Problem::at(span.clone(), format!("{} needs {name}, but no entry has this name", component.name));
             document.push(problem.hint("in `needs`, use names from [[platform.manifests]]"));
+        }
+    }
+}
+
+fn isolated_network(document: &Document<'_>, raw: &Inventory) {
+    let Some(kind) = &raw.network.kind else { return };
+    let sets = raw.manifests.iter().filter(|set| set.phase.as_ref().is_some_and(|it| it.value == Phase::PodNetwork));
+    let network = policies::network_namespaces(kind.value, sets.filter_map(|set| Some(&set.namespace.as_ref()?.value)));
+    for At { value: component, span } in &raw.components {
+        let isolated = component.settings.get("isolate").and_then(|it| it.as_array()).into_iter().flatten();
+        for name in isolated.filter_map(|it| it.as_str()).filter(|it| network.contains(it)) {
+            let problem = Problem::at(span.clone(), format!("{name} can't be isolated: the pod network runs there"));
+            document.push(problem.hint("remove it from `isolate`"));
         }
     }
 }

@@ -148,6 +148,7 @@ pub(crate) struct Pod {
 struct PodSpec {
     node_name: Option<String>,
     containers: Vec<Container>,
+    init_containers: Vec<Container>,
     volumes: Vec<Volume>,
 }
 
@@ -157,6 +158,13 @@ struct Volume {
     name: String,
     empty_dir: Option<EmptyDir>,
     persistent_volume_claim: Option<Claim>,
+    image: Option<ImageVolume>,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+struct ImageVolume {
+    reference: String,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -262,10 +270,13 @@ impl Pod {
                 None => {}
             }
         }
+        let containers = self.spec.containers.iter().chain(&self.spec.init_containers).map(|it| it.image.clone());
+        let mounted = self.spec.volumes.iter().filter_map(|it| Some(it.image.as_ref()?.reference.clone()));
         NodePod {
             name: self.name(),
             uid: self.metadata.uid.clone().unwrap_or_default(),
             controller: controller.map(|owner| owner.kind.clone()),
+            images: containers.chain(mounted).collect(),
             mirror: self.metadata.annotations.iter().flatten().any(|(key, _)| key == "kubernetes.io/config.mirror"),
             ended: matches!(self.phase(), "Succeeded" | "Failed"),
             going: self.metadata.deletion_timestamp.is_some(),

@@ -10,7 +10,7 @@ use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 
 use super::{
     KubeError, SYSTEM,
-    admission::{dead_eviction_webhooks, dead_webhooks},
+    admission::{dead_eviction_webhooks, dead_webhooks, refused_pods},
     all_node_pods, boots, edited,
     partial::Pod,
 };
@@ -44,8 +44,11 @@ pub async fn rolling(client: &Client, image: &str) -> Result<Rolling, KubeError>
         dead(failed, stops)
     });
     let dead_webhooks = creations.chain(evictions.into_iter().map(|failed| dead(failed, Stops::Evictions))).collect();
+    let leaving: Vec<_> = pods.iter().map(|(_, pod)| pod).collect();
+    let mut refused = refused_pods(client, &leaving).await;
+    let refused = pods.iter().filter_map(|(node, pod)| Some((node.clone(), refused.remove(&pod.uid)?))).collect();
     pods.retain(|(_, pod)| pod.fate(true) != Fate::Leaves);
-    Ok(Rolling { budgets, losing: pods, dead_webhooks, deprecated, boots, edited })
+    Ok(Rolling { budgets, losing: pods, dead_webhooks, refused, deprecated, boots, edited })
 }
 
 /// PodDisruptionBudgets that cover at least one pod. The others block nothing.

@@ -28,6 +28,8 @@ pub struct NodePod {
     pub uid: String,
     /// Kind of the object that re-creates it: `ReplicaSet`, `DaemonSet`; `None` if nothing does.
     pub controller: Option<String>,
+    /// Those of its containers, init containers and volumes.
+    pub images: Vec<String>,
     /// Whether it is the mirror pod of a static pod, which the kubelet runs on its own.
     pub mirror: bool,
     /// Whether its containers have ended for good.

@@ -23,6 +23,8 @@ pub struct Rolling {
     /// Pods that would lose something if evicted, with their nodes.
     pub losing: Vec<(NodeName, NodePod)>,
     pub dead_webhooks: Vec<DeadWebhook>,
+    /// Pods whose replacements the component `policies` would refuse, with their nodes: `namespace/name (image)`.
+    pub refused: Vec<(NodeName, String)>,
     /// kubeadm's add-ons that others have changed.
     pub edited: Vec<Edited>,
     /// The nodes of an unfinished `reboot`.

@@ -14,10 +14,11 @@ use futures::{FutureExt, StreamExt};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{ActionError, controllers, cordon, session::Session, waiting::Waiting};
+use crate::api::admission::{dead_webhooks, refused_pods};
 use crate::api::partial::Pod;
-use crate::api::{KubeError, admission::dead_webhooks, node_pods};
+use crate::api::{KubeError, node_pods};
 use crate::model::drain::{DrainPolicy, Fate, NodePod, OnBlocked};
-use crate::model::name::NodeName;
+use crate::model::{name::NodeName, policies::ALLOW_IMAGES};
 
 /// Retry a refused eviction after this time, or earlier if a pod of the node changes.
 const RETRY: Duration = Duration::from_secs(2);
@@ -84,6 +85,15 @@ async fn empty(
             return Ok(remarks);
         }
         let is_first_attempt = changes.is_none();
+        if is_first_attempt && policy.on_blocked == OnBlocked::Abort {
+            let refused = refused_pods(&session.client().await.map_err(ActionError::of(&what))?, &leaving).await;
+            if !refused.is_empty() {
+                let cause = "pods wouldn't come back, because their images aren't from an allowed registry";
+                return Err(ActionError::new(&what, cause)
+                    .details(refused.into_values().take(MOST))
+                    .hint(ALLOW_IMAGES));
+            }
+        }
         if is_first_attempt && returns {
             // The pods need time to leave, too.
             let half = Instant::now() + until.saturating_duration_since(Instant::now()) / 2;

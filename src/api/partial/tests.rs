@@ -80,6 +80,14 @@ fn local_data_is_kept_only_if_its_pods_return() {
 }
 
 #[test]
+fn a_drain_knows_all_images_of_a_pod() {
+    let volumes = json!([{"name": "a", "image": {"reference": "c"}}, {"name": "b"}]);
+    let spec = json!({"containers": [{"image": "a"}], "initContainers": [{"image": "b"}], "volumes": volumes});
+    let pod = serde_json::from_value::<Pod>(json!({"spec": spec})).unwrap();
+    assert_eq!(pod.on_node(&BTreeMap::new()).images, ["a", "b", "c"]);
+}
+
+#[test]
 fn a_rollout_of_an_older_generation_is_not_observed() {
     let set = |observed: i64| -> Rollout {
         serde_json::from_value::<DaemonSet>(json!({

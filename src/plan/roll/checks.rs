@@ -11,6 +11,7 @@ use crate::{
         faults::REPAIR_WEBHOOK,
         name::NodeName,
         plan::{Item, Notice, Refusal},
+        policies::ALLOW_IMAGES,
         rolling::{Budget, DeadWebhook, Stops},
         words::first_of,
     },
@@ -23,7 +24,7 @@ const NAMED: usize = 8;
 impl Roll<'_> {
     /// Checks of the workloads on the nodes that are drained.
     pub fn workload_checks(&self, drained: &BTreeSet<NodeName>) -> Vec<Item> {
-        let webhook = self.dead_webhook(drained).filter(|_| !self.is_resumed());
+        let webhook = self.admission(drained).filter(|_| !self.is_resumed());
         vec![
             checked(&self.id("local-data"), "no pod loses data when its node is drained", self.local_data(drained)),
             checked(&self.id("webhooks"), "pods can be evicted, and created again", webhook),
@@ -34,7 +35,7 @@ impl Roll<'_> {
     pub fn workload_notices(&self, drained: &BTreeSet<NodeName>) -> Vec<Notice> {
         let budgets = self.rolling.budgets.iter().filter_map(|budget| self.blocking(budget, drained));
         // The webhook's own pod may be waiting for the node that was left cordoned.
-        let webhook = self.dead_webhook(drained).filter(|_| self.is_resumed());
+        let webhook = self.admission(drained).filter(|_| self.is_resumed());
         budgets.chain(webhook.map(|dead| Notice { node: None, text: dead.reason, hint: Some(dead.hint) })).collect()
     }
 
@@ -50,6 +51,20 @@ impl Roll<'_> {
             first_of(&losing.pods, NAMED)
         );
         Some(Refusal::new(reason, losing.hint))
+    }
+
+    fn admission(&self, drained: &BTreeSet<NodeName>) -> Option<Refusal> {
+        self.dead_webhook(drained).or_else(|| self.refused_images(drained))
+    }
+
+    fn refused_images(&self, drained: &BTreeSet<NodeName>) -> Option<Refusal> {
+        let refused = self.rolling.refused.iter().filter(|(node, _)| drained.contains(node));
+        let pods: Vec<&str> = refused.map(|(_, pod)| pod.as_str()).collect();
+        let reason = format!(
+            "pods wouldn't come back after a drain, because their images aren't from an allowed registry: {}",
+            first_of(&pods, NAMED)
+        );
+        (!pods.is_empty()).then(|| Refusal::new(reason, ALLOW_IMAGES))
     }
 
     fn dead_webhook(&self, drained: &BTreeSet<NodeName>) -> Option<Refusal> {

@@ -162,6 +162,15 @@ fn dead_webhook_is_refused_unless_a_node_was_left_cordoned() {
 }
 
 #[test]
+fn pods_that_the_policy_would_not_let_come_back_are_refused() {
+    let mut world = World::new("1.31.13");
+    world.rolling.refused = vec![(name("other"), "shop/web-1 (nginx)".into())];
+    assert_eq!(world.plan().refusals().count(), 0, "its node isn't drained");
+    world.rolling.refused[0].0 = name("w1");
+    assert!(world.refused("upgrade.webhooks").ends_with("an allowed registry: shop/web-1 (nginx)"));
+}
+
+#[test]
 fn what_blocks_a_later_upgrade_blocks_the_first() {
     let mut world = World::new("1.31.13");
     let pinned = serde_json::json!({"local": {"imageTag": "3.5.21-0"}});

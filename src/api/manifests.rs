@@ -11,10 +11,10 @@ use serde_json::Value;
 
 use super::view::{FIELD_MANAGER, SYSTEM, dynamic_with, kind};
 use super::{KubeError, prune};
-use crate::model::kinds;
 use crate::model::live::ObjectRef;
 use crate::model::manifest::{DIGEST, LiveSets, Manifest, RECORD, Record, SET, State, UserSet, check_namespace};
 use crate::model::subset::{changes, differences};
+use crate::model::{kinds, policies};
 
 /// Tools that keep changing their objects back, each with the mark that it leaves there.
 const OWNERS: [(&str, &str); 3] = [
@@ -34,7 +34,10 @@ pub(super) async fn sets(client: &Client, wanted: &[UserSet]) -> Result<LiveSets
     let records = records(client).await?;
     let manifests: Vec<&Manifest> = wanted.iter().flat_map(|set| &set.objects).collect();
     let mut listed = listed(client, &manifests).await;
-    let found = manifests.iter().map(|manifest| state(client, manifest, listed.remove(&manifest.name), &records));
+    let is_edited =
+        |it: &&Manifest| listed.get(&it.name).is_some_and(|now| now["metadata"]["annotations"][DIGEST] != it.digest());
+    let policy_changes = manifests.iter().filter(|it| it.name.name == policies::REGISTRIES).any(is_edited);
+    let found = manifests.iter().map(|it| state(client, it, listed.remove(&it.name), &records, policy_changes));
     let found = join_all(found).await;
     let mut unknown = BTreeSet::new();
     let mut states = BTreeMap::new();
@@ -95,6 +98,7 @@ async fn state(
     manifest: &Manifest,
     listed: Option<Value>,
     records: &BTreeMap<String, Record>,
+    policy_changes: bool,
 ) -> Result<State, KubeError> {
     let Manifest { name, object, .. } = manifest;
     let now = match listed {
@@ -108,6 +112,8 @@ async fn state(
         return Ok(State::Same);
     }
     let then = match apply(client, name, object, true).await {
+        // The same edit may allow the image, and `up` applies the policy first.
+        Err(error) if policy_changes && policies::refuses_image(&error.to_string()) => Err(error),
         Err(error) if error.is_invalid() => return Ok(State::Rejected(error.to_string())),
         then => then,
     };

@@ -13,14 +13,15 @@ use super::{
     waiting::Waiting,
 };
 use crate::api::{KubeError, manifests};
-use crate::model::kinds;
-use crate::model::live::ObjectRef;
+use crate::model::{kinds, live::ObjectRef, policies};
 use crate::yaml::{Dialect, Reader};
 
 /// Time between two attempts.
 const PAUSE: Duration = Duration::from_secs(2);
 /// How long to retry what may soon work: the pods of a webhook may have to be pulled and started first.
 const PATIENCE: Duration = Duration::from_secs(300);
+/// How long to retry a refused image: this run may just have allowed it, and API servers reload policies once a second.
+const RELOAD: Duration = Duration::from_secs(10);
 
 /// Applies every document with server-side apply, dependencies first.
 pub(super) async fn apply(
@@ -55,6 +56,7 @@ async fn together(
     waiting: &mut Waiting<'_>,
 ) -> Result<(), ActionError> {
     let mut left: Vec<&(ObjectRef, Value)> = objects.iter().collect();
+    let reloaded = until.min(Instant::now() + RELOAD);
     loop {
         let applied = left.iter().copied().map(|(name, object)| {
             session.call(move |client| async move { manifests::apply(&client, name, object, false).await })
@@ -65,6 +67,15 @@ async fn together(
             match outcome {
                 Ok(_) => {}
                 Err(error) if may_soon_work(&error) && Instant::now() + PAUSE < until => {
+                    reasons.push(error.to_string());
+                    early.push(object);
+                }
+                Err(error) if policies::refuses_image(&error.to_string()) => {
+                    if Instant::now() >= reloaded {
+                        let hint = "use another image, or add it to `registries` under [platform.policies]. If you have just \
+                                    done that, run the same command again";
+                        return Err(ActionError::new(what, error).hint(hint));
+                    }
                     reasons.push(error.to_string());
                     early.push(object);
                 }

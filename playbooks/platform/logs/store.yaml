@@ -81,6 +81,7 @@ spec:
       automountServiceAccountToken: false
       priorityClassName: kbootstrap-logs
       << file("../parts/unprivileged-pod.yaml", 6) >>
+          << file("../parts/outside-pools.yaml", 10) >>
       containers:
         - name: victoria-logs
           image: docker.io/victoriametrics/victoria-logs:v1.52.2

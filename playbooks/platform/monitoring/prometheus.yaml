@@ -94,6 +94,7 @@ spec:
       serviceAccountName: prometheus
       priorityClassName: kbootstrap-monitoring
       << file("../parts/unprivileged-pod.yaml", 6) >>
+          << file("../parts/outside-pools.yaml", 10) >>
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname

@@ -10,7 +10,7 @@ use serde_json::{Value as Json, json};
 use crate::model::cluster::{ClusterSpec, NodeSpec, RuntimeKind};
 use crate::model::component::{Component, files};
 use crate::model::hex::sha256;
-use crate::model::manifest::Phase;
+use crate::model::{manifest::Phase, policies};
 use crate::render::{proxy, taints};
 
 /// Where the folder `docs` of this version is published. Only a release knows that.
@@ -54,14 +54,17 @@ fn cluster(spec: Option<&ClusterSpec>) -> Json {
     let proxy = spec
         .and_then(|spec| spec.proxy.as_ref().map(|it| json!({"url": it.url, "exceptions": proxy::no_proxy(spec, it)})));
     let network = spec.iter().flat_map(|spec| &spec.manifests).filter(|entry| entry.phase == Phase::PodNetwork);
+    let network = network.filter_map(|entry| entry.namespace.as_ref());
     json!({
-        "network_namespaces": network.filter_map(|entry| entry.namespace.as_ref()).collect::<Vec<_>>(),
+        "network_namespaces": spec.map(|spec| policies::network_namespaces(spec.network.kind, network)).unwrap_or_default(),
         "name": spec.map_or("example", |spec| spec.name.as_str()),
         "dns_domain": spec.map_or("cluster.local", |spec| spec.dns_domain.as_str()),
         "components": components.collect::<BTreeMap<_, _>>(),
         "docker": nodes().any(|(spec, node)| spec.runtime_of(node) == RuntimeKind::Docker),
         "loopback": nodes().next().map_or("127.0.0.1".to_owned(), |(_, node)| node.loopback().to_string()),
-        "open_nodes": spec.map_or(2, |_| nodes().filter(is_open).count()),
+        // Nodes of pools come and go.
+        "open_nodes": spec.map_or(2, |_| nodes().filter(is_open).filter(|(_, node)| node.pool.is_none()).count()),
+        "pools": spec.is_some_and(|spec| !spec.pools.is_empty()),
         "proxy": proxy,
     })
 }

@@ -5,7 +5,7 @@ use serde_json::{Value as Json, json};
 
 use super::*;
 use crate::inventory::{Places, catalogue, parse};
-use crate::model::manifest::UserSet;
+use crate::model::{manifest::UserSet, pool};
 use crate::platform::{manifests, programs::Installed};
 use crate::yaml::{Dialect, Reader};
 
@@ -129,6 +129,23 @@ fn optional_parts_follow_the_inventory() {
 }
 
 #[test]
+fn local_volumes_stay_out_of_pools() {
+    let pool = "[[pool]]\nname = 'web'\ncpu = 2\nmemory = '4Gi'\nspares = ['10.0.0.2']\n\
+                [[node]]\nname = 'b'\naddress = '10.0.0.2'\nrole = 'worker'\npool = 'web'";
+    let rule = json!({"nodeSelectorTerms": [{"matchExpressions": [{"key": pool::LABEL, "operator": "DoesNotExist"}]}]});
+    let kept_out = |platform: &str| {
+        let mut all = objects(&sets(&spec(platform)), "Deployment");
+        let path = "/spec/template/spec/affinity/nodeAffinity/requiredDuringSchedulingIgnoredDuringExecution";
+        all.retain(|it| it.pointer(path) == Some(&rule));
+        let mut names: Vec<String> = all.iter().map(|it| it["metadata"]["name"].as_str().unwrap().into()).collect();
+        names.sort();
+        names
+    };
+    assert_eq!(kept_out(&format!("{BOTH}\n{pool}")), ["prometheus-a", "victoria-logs"]);
+    assert!(kept_out(BOTH).is_empty() && kept_out(&format!("logs.storage-class = 'fast'\n{pool}")).is_empty());
+}
+
+#[test]
 fn every_alert_links_to_its_section() {
     let (page, sets) = (include_str!("../../../docs/alerts.md"), sets(&spec(BOTH)));
     let mut names = Vec::new();
@@ -221,6 +238,18 @@ fn policies_exempt_the_namespaces_of_all_components() {
         let namespace = object.name.namespace.as_deref().unwrap_or("kube-system");
         assert!(namespace.starts_with("kube-") || exempt.contains(&format!("{namespace:?}")), "{}", object.name);
     }
+}
+
+#[test]
+fn policies_allow_what_certificates_and_the_pod_network_need() {
+    let has = |more: &str, text: &str| {
+        let sets = sets(&spec(&format!("policies.registries = ['example.com']\n{more}")));
+        objects(&sets, "ValidatingAdmissionPolicy").pop().unwrap().to_string().contains(text)
+    };
+    let solver = catalogue::find("certificates").unwrap().images.iter().find(|it| it.as_str().contains("acmesolver"));
+    let (solver, _) = solver.unwrap().as_str().split_once(':').unwrap();
+    assert!(has("certificates = true", solver) && !has("", solver));
+    assert!(has("[network]\nkind = 'none'", "calico-system") && !has("", "calico-system"));
 }
 
 #[test]

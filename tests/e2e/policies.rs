@@ -1,6 +1,6 @@
 //! The component `policies`.
 
-use std::time::Duration;
+use std::{fs, time::Duration};
 
 use serde_json::json;
 
@@ -11,13 +11,14 @@ const MINUTE: Duration = Duration::from_secs(60);
 /// It doesn't have the images of Kubernetes itself.
 const POLICIES: &str = "
 [platform.policies]
-registries = ['example.com', 'docker.io/library/redis', 'registry.k8s.io/e2e-test-images']
+registries = ['example.com', 'docker.io/library/redis', 'docker.io/postgres', 'registry.k8s.io/e2e-test-images']
 exempt = ['work']
 isolate = ['closed']
 ";
 
 pub fn other_images_are_refused(lab: &Lab) {
     lab.kubectl("cp1", "create deployment old --image=other.example/a --replicas=0").success();
+    lab.kubectl("cp1", "create deployment stale --image=registry.k8s.io/pause:3.9").success();
     lab.edit_inventory(|text| format!("{text}{POLICIES}"));
     up(lab, &[]);
     let run = |namespace: &str, image: &str| {
@@ -29,6 +30,10 @@ pub fn other_images_are_refused(lab: &Lab) {
     for image in ["example.com/a/b:1", "redis", "redis:8", "library/redis:8"] {
         run("default", image).success();
     }
+    for image in ["docker.io/redis", "index.docker.io/library/redis", "postgres:18"] {
+        run("default", image).success();
+    }
+    assert!(run("default", "Myhost/a").failure(1).contains("the image Myhost/a "));
     for image in ["example.com.evil.example/a", "example.com:5000/a", "redis-evil", "a/redis"] {
         assert!(run("default", image).failure(1).contains("allowed registry"), "{image}");
     }
@@ -41,6 +46,33 @@ pub fn other_images_are_refused(lab: &Lab) {
     assert!(job.failure(1).contains("allowed registry"));
     lab.kubectl("cp1", "label deployment old a=b").success();
     assert!(lab.kubectl("cp1", "set image deployment old '*=other.example/b'").failure(1).contains("allowed registry"));
+    drains_leave_no_workload_without_pods(lab);
+    one_edit_allows_and_uses_an_image(lab);
+}
+
+fn drains_leave_no_workload_without_pods(lab: &Lab) {
+    lab.kubectl("cp1", "rollout status deployment stale --timeout=120s").success();
+    let planned = lab.kb("reboot --plan");
+    assert!(!planned.ok() && planned.to_string().contains("(registry.k8s.io/pause:3.9)"), "{planned}");
+    lab.kubectl("cp1", "delete deployment stale").success();
+    // The pod that looks for dead webhooks must reach them, but its name lets no real pod pass.
+    lab.kubectl("cp1", "run kbootstrap-dry-run --image=nginx --dry-run=server").success();
+    assert!(lab.kubectl("cp1", "run kbootstrap-dry-run --image=nginx").failure(1).contains("allowed registry"));
+}
+
+fn one_edit_allows_and_uses_an_image(lab: &Lab) {
+    let (labels, containers) = (json!({"app": "new"}), json!([{"name": "a", "image": "new.example/a"}]));
+    let template = json!({"metadata": {"labels": labels}, "spec": {"containers": containers}});
+    let spec = json!({"replicas": 0, "selector": {"matchLabels": labels}, "template": template});
+    let metadata = json!({"name": "new", "namespace": "default"});
+    let manifest = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata, "spec": spec});
+    fs::write(lab.folder().join("new.yaml"), manifest.to_string()).expect("written");
+    lab.edit_inventory(|text| format!("{text}\n[[platform.manifests]]\nname = 'new'\npath = 'new.yaml'\n"));
+    let is_rejected = || lab.kb("plan").to_string().contains("'kbootstrap-registries'");
+    assert!(is_rejected());
+    lab.edit_inventory(|text| text.replace("registries = [", "registries = ['new.example', "));
+    assert!(!is_rejected());
+    up(lab, &[]);
 }
 
 pub fn traffic_is_denied_by_default(lab: &Lab) {

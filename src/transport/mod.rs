@@ -29,6 +29,7 @@ pub use held::Held;
 pub use remedy::{Remedy, SetIn};
 pub use reuse::Reuse;
 pub use script::{Exit, Limits, Output, Script};
+pub use ssh::unattended_key_problem;
 pub use stream::{BACKLOG, Follow, FollowEvent};
 pub use tunnel::{Lease, Tunnel};
 

@@ -1,6 +1,5 @@
 //! The Secret of a component, with the content of the files that its settings name.
 
-use russh::keys::{self, Algorithm};
 use serde_json::{Map, Value, json};
 
 use crate::error::{Error, ExitStatus};
@@ -8,6 +7,7 @@ use crate::input;
 use crate::inventory::{catalogue, credentials};
 use crate::model::component::{Component, Content, SecretFile};
 use crate::model::{host_key::HostKey, secret::Secret};
+use crate::transport::unattended_key_problem;
 
 /// Its name, in the namespace of the component.
 pub const SECRET: &str = "settings";
@@ -60,7 +60,7 @@ pub fn read(component: &Component, file: &SecretFile) -> Result<Secret<String>, 
             }
         },
         _ if line.is_empty() => ("it's empty", "if a program writes it, run that again"),
-        Content::SshKey => match ssh_key_problem(line) {
+        Content::SshKey => match unattended_key_problem(unix_lines(line).expose()) {
             None => return Ok(unix_lines(line)),
             Some(why) => (why, "create a key for this cluster alone with `ssh-keygen -t ed25519 -N '' -f deploy-key`"),
         },
@@ -75,22 +75,6 @@ pub fn read(component: &Component, file: &SecretFile) -> Result<Secret<String>, 
         Content::Url | Content::Line | Content::Word => return Ok(line.to_owned().into()),
     };
     Err(failed().cause(why).hint(hint))
-}
-
-/// Why a pod can't log in with this key, if it can't.
-fn ssh_key_problem(text: &str) -> Option<&'static str> {
-    // russh also reads PuTTY's format, but OpenSSH doesn't.
-    if !text.starts_with("-----BEGIN ") {
-        return Some("it isn't a private key in the format of OpenSSH or PEM");
-    }
-    match keys::decode_secret_key(unix_lines(text).expose(), None) {
-        Ok(key) if matches!(key.algorithm(), Algorithm::SkEd25519 | Algorithm::SkEcdsaSha2NistP256) => {
-            Some("the key is on a hardware token")
-        }
-        Ok(_) => None,
-        Err(keys::Error::KeyIsEncrypted) => Some("the key has a passphrase"),
-        Err(_) => Some("it has no complete private key without a passphrase"),
-    }
 }
 
 /// Go's SSH client refuses the whole file if one line is invalid.

@@ -20,6 +20,8 @@ mod preamble;
 mod record;
 mod remote;
 mod sink;
+mod unattended;
 mod upload;
 
 pub use pool::SshConnector;
+pub use unattended::unattended_key_problem;

@@ -17,6 +17,7 @@ mod take;
 pub mod testing;
 #[cfg(test)]
 mod tests;
+pub mod volumes;
 mod write;
 
 pub use crate::render::schedule::SUFFIX;

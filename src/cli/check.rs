@@ -77,6 +77,7 @@ fn warnings(spec: &ClusterSpec) -> Vec<String> {
     let keys = spec.nodes.iter().flat_map(|node| &node.ssh.keys);
     let others =
         spec.backup.s3.iter().map(|s3| &s3.credentials).chain(spec.manifests.iter().flat_map(|set| set.source.paths()));
+    let others = others.chain(spec.backup.volumes.iter().flat_map(|it| [&it.keys.password, &it.keys.credentials]));
     let images = spec.images.ca.iter().chain(&spec.images.credentials);
     let cas = spec.ca_files().map(|(_, ca)| &ca.path);
     let downloads = spec.repository.key_file.iter().map(|file| &file.path).chain(spec.runtime.cri_dockerd_file());

@@ -3,12 +3,10 @@
 use clap::Command;
 
 /// Every command is in one group.
-const GROUPS: [(&str, &[&str]); 5] = [
+const GROUPS: [(&str, &[&str]); 6] = [
     ("Create a cluster", &["init", "check", "preflight", "plan", "up", "kubeconfig"]),
-    (
-        "Maintain it",
-        &["node", "autoscale", "upgrade", "patch", "reboot", "backup", "restore", "etcd", "certs", "secrets", "reset"],
-    ),
+    ("Maintain it", &["node", "autoscale", "upgrade", "patch", "reboot", "etcd", "certs", "secrets", "reset"]),
+    ("Back it up", &["backup", "restore", "volume"]),
     ("Inspect it", &["status", "open", "logs", "cost", "facts", "audit", "scan", "ssh", "exec", "runs", "report"]),
     ("Extend it", &["platform", "playbook"]),
     ("Other commands", &["completions", "man", "version"]),

@@ -45,6 +45,7 @@ mod status;
 mod terminal;
 mod up;
 mod upgrade;
+mod volume;
 
 use std::path::PathBuf;
 
@@ -161,6 +162,7 @@ pub enum Command {
     Exec(exec::Exec),
     Backup(backup::Backup),
     Restore(restore::Restore),
+    Volume(volume::Volume),
     Etcd(etcd::Etcd),
     Certs(certs::Certs),
     Secrets(secrets::Secrets),
@@ -201,6 +203,7 @@ impl Command {
             Self::Exec(exec) => talking(exec.run(output)),
             Self::Backup(backup) => talking(backup.run(output)),
             Self::Restore(restore) => talking(restore.run(output)),
+            Self::Volume(volume) => talking(volume.run(output)),
             Self::Etcd(etcd) => talking(etcd.run(output)),
             Self::Certs(certs) => talking(certs.run(output)),
             Self::Secrets(secrets) => talking(secrets.run(output)),

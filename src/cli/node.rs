@@ -1,6 +1,7 @@
-//! `kbootstrap node`: adds, removes and replaces nodes.
+//! `kbootstrap node`: adds, removes, replaces and fences nodes.
 
 mod add;
+mod fence;
 mod remove;
 mod replace;
 
@@ -10,7 +11,7 @@ use super::Output;
 use crate::engine::Failure;
 use crate::error::ExitStatus;
 
-/// Add, remove or replace nodes
+/// Add, remove, replace or fence nodes
 #[derive(Debug, Args)]
 #[command(after_help = "Example: kbootstrap node add --name w3 --address 10.0.0.23")]
 pub struct Node {
@@ -23,6 +24,7 @@ enum Command {
     Add(add::Add),
     Remove(remove::Remove),
     Replace(replace::Replace),
+    Fence(fence::Fence),
 }
 
 impl Node {
@@ -31,6 +33,7 @@ impl Node {
             Command::Add(add) => add.run(output).await,
             Command::Remove(remove) => remove.run(output).await,
             Command::Replace(replace) => replace.run(output).await,
+            Command::Fence(fence) => fence.run(output).await,
         }
     }
 }

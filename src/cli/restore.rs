@@ -26,8 +26,8 @@ use crate::{
 /// The backup must be signed by the CA that the inventory names (`ca-sha256`). On every control plane, etcd and the API server
 /// are stopped, and their data is moved to /var/lib/kbootstrap/aside. The first control plane of the inventory starts the
 /// cluster from the snapshot, with the CAs of the backup, and the others join it with their current addresses. Workers keep
-/// running, and are connected to the new control planes. It asks for the cluster's name first. If it's interrupted, run it
-/// again.
+/// running, and are connected to the new control planes. With [backup.volumes], it then restores the volumes that have
+/// lost their data. It asks for the cluster's name first. If it's interrupted, run it again.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: kbootstrap restore --from prod-20270101-030000.backup.age --identity prod.key")]
 pub struct Restore {
@@ -50,7 +50,7 @@ pub struct Restore {
     #[arg(long, conflicts_with = "ca")]
     skip_signature_check: bool,
 
-    /// Confirm that this control plane of the backup is powered off for good, or its disk is destroyed; can be repeated
+    /// Confirm that this node of the backup is powered off for good, or its disk is destroyed; can be repeated
     #[arg(long, value_name = "NAME")]
     destroyed: Vec<NodeName>,
 

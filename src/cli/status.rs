@@ -2,6 +2,7 @@
 
 mod alerts;
 mod reboots;
+mod volumes;
 
 use std::{
     io::{IsTerminal, stdout},
@@ -73,7 +74,9 @@ impl Status {
             let is_ready = cluster.live().is_some_and(|live| live.is_ready(&node.name));
             is_ready && !seen.observations.contains_key(&node.name)
         };
-        let workers = access.look_at(seen.spec.workers().filter(is_left), &[boot::read()]).await;
+        let reads: Vec<_> = [boot::read()].into_iter().chain(volumes::read(&seen.spec)).collect();
+        let workers = access.look_at(seen.spec.workers().filter(is_left), &reads).await;
+        volumes::add(&mut shown, &seen.spec, seen.observations.iter().chain(&workers));
         reboots::add(&mut shown, seen.observations.iter().chain(&workers));
         shown.warnings.extend(reboots::unknown(&workers));
         if self.test
@@ -151,6 +154,7 @@ async fn look(access: &Access) -> (ControlPlanes, Cluster, Shown) {
     let scheduled = access.spec.backup.schedule.is_some();
     let mut reads = vec![certificates::read(), boot::read()];
     reads.extend(scheduled.then(backup::kept_read));
+    reads.extend(volumes::read(&access.spec));
     let seen = access.look(&reads).await;
     let cluster = seen.cluster().await;
     let mut shown = shown(&seen, &cluster);
@@ -192,6 +196,7 @@ async fn probe(seen: &ControlPlanes, live: &Live) -> Condition {
         s3_key: None,
         images: Default::default(),
         cri_dockerd: None,
+        volume_keys: None,
     };
     let actions = Actions::new(Arc::clone(&seen.connector), setup);
     let ready: Vec<NodeName> = live.nodes.iter().filter(|(_, node)| node.ready).map(|(name, _)| name.clone()).collect();
@@ -247,7 +252,8 @@ fn shown(seen: &ControlPlanes, cluster: &Cluster) -> Shown {
         nodes,
         conditions: all,
         alerts: None,
-        warnings: [expiry::notices(&settled, &seen.observations), live.faults.notices()].concat(),
+        warnings: [expiry::notices(&settled, &seen.observations), live.faults.notices(), volumes::fenced(live)]
+            .concat(),
     }
 }
 

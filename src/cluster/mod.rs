@@ -55,6 +55,7 @@ pub fn judge_cluster(step: &Step, spec: &ClusterSpec, cluster: &Cluster, changes
         | Action::NodeLabels
         | Action::VirtualIp
         | Action::VirtualIpFree
+        | Action::VolumeBackups
         | Action::BackupSchedule => Verdict::Satisfied,
     }
 }

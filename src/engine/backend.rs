@@ -14,6 +14,7 @@ use crate::{
         drain::{NodePod, NodeVolume},
         name::NodeName,
         rolling::Rolling,
+        volume::Claims,
     },
 };
 
@@ -34,6 +35,8 @@ pub trait Backend {
         survey: &'a Survey,
         node: &'a NodeName,
     ) -> Asking<'a, Vec<NodeVolume>>;
+
+    fn claims<'a>(&'a self, desired: &'a Desired, survey: &'a Survey) -> Asking<'a, Claims>;
 
     /// Which of kbootstrap's own namespaces accept no pod because of a dead webhook, with the API's message.
     fn webhooks<'a>(&'a self, desired: &'a Desired, survey: &'a Survey) -> Asking<'a, BTreeMap<String, String>>;
@@ -69,6 +72,10 @@ impl Backend for Real {
 
     fn webhooks<'a>(&'a self, desired: &'a Desired, survey: &'a Survey) -> Asking<'a, BTreeMap<String, String>> {
         desired.ask_webhooks(survey).boxed_local()
+    }
+
+    fn claims<'a>(&'a self, desired: &'a Desired, survey: &'a Survey) -> Asking<'a, Claims> {
+        desired.ask_claims(survey).boxed_local()
     }
 
     fn ops(&self, desired: &Desired, setup: Setup) -> Arc<dyn Ops> {

@@ -114,6 +114,7 @@ fn setup(desired: &Desired, survey: &Survey, fleet: Fleet) -> Setup {
         excused: survey.cluster.live().map(|live| live.faults.excused(&live.nodes)).unwrap_or_default(),
         test_image: render::images::health_check(&desired.spec).to_string(),
         s3_key: desired.spec.backup.s3.as_ref().map(|s3| s3.credentials.clone()),
+        volume_keys: desired.spec.backup.volumes.as_ref().map(|it| it.keys.clone()),
         images: desired.spec.images.clone(),
         cri_dockerd: desired.spec.runtime.cri_dockerd_file().cloned(),
     }

@@ -22,6 +22,7 @@ use crate::{
         node::NodeSpec,
         observe::{Observation, Read},
         rolling::Rolling,
+        volume::Claims,
     },
     node, plan, render,
 };
@@ -128,6 +129,10 @@ impl Desired {
 
     pub(super) async fn ask_pods(&self, survey: &Survey, leaving: &NodeName) -> Result<Vec<NodePod>, KubeError> {
         self.ask(survey, Some(leaving), async |client| api::node_pods(&client, leaving).await).await
+    }
+
+    pub(super) async fn ask_claims(&self, survey: &Survey) -> Result<Claims, KubeError> {
+        self.ask(survey, None, async |client| api::claims(&client).await).await
     }
 
     pub(super) async fn ask_volumes(&self, survey: &Survey, leaving: &NodeName) -> Result<Vec<NodeVolume>, KubeError> {

@@ -163,6 +163,10 @@ impl Backend for States {
         Real.volumes(desired, survey, node)
     }
 
+    fn claims<'a>(&'a self, _: &'a Desired, _: &'a Survey) -> Asking<'a, crate::model::volume::Claims> {
+        async { Ok(BTreeMap::new()) }.boxed_local()
+    }
+
     fn webhooks<'a>(&'a self, desired: &'a Desired, survey: &'a Survey) -> Asking<'a, BTreeMap<String, String>> {
         Real.webhooks(desired, survey)
     }

@@ -16,7 +16,7 @@ use crate::{
 const ASKED: &str = "backups";
 
 /// The last second of the year 9999, the latest that can be shown as a date.
-const LATEST: i64 = 253_402_300_799;
+pub(super) const LATEST: i64 = 253_402_300_799;
 
 /// The command that reads them. `folder` contains the archives, `good` a line about the last successful backup. The last
 /// failure is in one of `failures`. `timer` and `service` are the units' names.

@@ -34,3 +34,4 @@ pub mod sysctls;
 pub mod texts;
 pub mod units;
 pub mod updates;
+pub mod volumes;

@@ -15,6 +15,7 @@ use crate::model::cluster::{
     RepositorySpec, RuntimeSpec, TimeSpec,
 };
 use crate::model::etcd::EtcdLayout;
+use crate::model::hex::sha256;
 use crate::model::manifest::Entry;
 use crate::model::mirror::ImagesSpec;
 use crate::model::net::Families;
@@ -22,6 +23,7 @@ use crate::model::oidc::{ClaimMapping, NamePrefix, OidcSpec, TokenText};
 use crate::model::package::KeyFile;
 use crate::model::proxy::ProxySpec;
 use crate::model::s3::{S3Spec, S3Word};
+use crate::model::volume::{KeyFiles, VolumeBackups};
 
 /// Builds the cluster from an inventory without errors; `None` if a required value is missing. What `~/.ssh/config` says may
 /// add problems to the document.
@@ -71,7 +73,7 @@ pub fn cluster(document: &Document<'_>, raw: raw::Inventory) -> Option<ClusterSp
         manage: raw.time.manage.is_none_or(|manage| manage.value),
         servers: raw.time.servers.into_iter().map(|server| server.value).collect(),
     };
-    spec.drain = raw.drain;
+    (spec.drain, spec.drain_wait) = (raw.drain, raw.drain_wait);
     spec.coredns = raw.coredns;
     spec.backup = BackupSpec {
         recipients: raw.backup.recipients.into_iter().map(|one| one.value).collect(),
@@ -83,7 +85,11 @@ pub fn cluster(document: &Document<'_>, raw: raw::Inventory) -> Option<ClusterSp
             Some(given) => Some(s3(given)?),
             None => None,
         },
+        volumes: None,
     };
+    if let Some(given) = raw.backup.volumes {
+        spec.backup.volumes = Some(volumes(given.value, &spec.backup)?);
+    }
     spec.etcd_given = raw.etcd.layout.map(|layout| layout.value);
     spec.etcd = spec.etcd_given.unwrap_or(match spec.control_planes().count().is_multiple_of(2) {
         true => EtcdLayout::Service,
@@ -127,6 +133,24 @@ fn s3(given: raw::S3) -> Option<S3Spec> {
         prefix: given.prefix.map(|prefix| prefix.value).unwrap_or_default(),
         digest: credentials::digest(&credentials),
         credentials,
+    })
+}
+
+/// What isn't given is as for backups of the cluster.
+fn volumes(given: raw::Volumes, backup: &BackupSpec) -> Option<VolumeBackups> {
+    let (usual, s3) = (backup.schedule.as_ref()?, backup.s3.as_ref()?);
+    let keys = KeyFiles {
+        password: given.password?,
+        credentials: given.credentials.unwrap_or_else(|| s3.credentials.clone()),
+    };
+    Some(VolumeBackups {
+        schedule: Schedule {
+            calendar: given.schedule.map_or_else(|| usual.calendar.clone(), |calendar| calendar.value),
+            keep: narrow(given.keep).map_or(usual.keep, |keep| keep.value),
+        },
+        except: given.except.into_iter().map(|it| it.value).collect(),
+        digests: credentials::of_volumes(&keys).map(|secret| Some(sha256(secret.ok()?.expose()))),
+        keys,
     })
 }
 

@@ -9,6 +9,7 @@ mod pools;
 mod runtime;
 mod security;
 mod ssh;
+mod volumes;
 mod workers;
 
 use super::Count;
@@ -28,4 +29,5 @@ pub fn all(document: &Document<'_>, raw: &Inventory, count: Count) {
     security::check(document, raw);
     ssh::check(document, raw);
     manifests::check(document, raw);
+    volumes::check(document, raw);
 }

@@ -12,7 +12,7 @@ use x509_parser::pem::Pem;
 
 use crate::error::{Error, ExitStatus};
 use crate::input;
-use crate::model::{hex::sha256, secret::Secret};
+use crate::model::{hex::sha256, secret::Secret, volume::KeyFiles};
 
 /// The key in the form that nodes use: key id and secret, one per line.
 ///
@@ -31,6 +31,27 @@ pub fn read(path: &Path) -> Result<Secret<String>, Error> {
 /// SHA-256 (hex) of what [`read`] returns; `None` if it fails.
 pub fn digest(path: &Path) -> Option<String> {
     Some(sha256(read(path).ok()?.expose()))
+}
+
+/// The password and the access key for backups of volumes, in the form that nodes use.
+pub fn of_volumes(files: &KeyFiles) -> [Result<Secret<String>, Error>; 2] {
+    [password(&files.password), read(&files.credentials)]
+}
+
+/// restic ignores white space around it, too.
+fn password(path: &Path) -> Result<Secret<String>, Error> {
+    let failed = || {
+        Error::new(format!("read the password for backups of volumes from {}", path.display()))
+            .hint("if there are backups, only their password opens them. Otherwise, create one with `openssl rand -hex 32`")
+            .exit(ExitStatus::Usage)
+    };
+    let text = Secret::new(input::text(path, input::SETTINGS).map_err(|why| failed().cause(why))?);
+    match text.expose().trim() {
+        line if line.len() < 16 || line.contains('\n') => {
+            Err(failed().cause("it must be one line of at least 16 characters"))
+        }
+        line => Ok(Secret::new(format!("{line}\n"))),
+    }
 }
 
 /// The logins of these registries: one line for each, with the host, then user and password in base64.

@@ -37,6 +37,8 @@ use crate::model::proxy::{NoProxy, ProxyUrl};
 use crate::model::release::Release;
 use crate::model::s3::{S3Endpoint, S3Prefix, S3Word};
 use crate::model::timeout::Timeout;
+use crate::model::volume::Exception;
+use crate::model::wait::Wait;
 
 /// A whole inventory.
 #[derive(Debug, Default)]
@@ -53,6 +55,7 @@ pub struct Inventory {
     pub time: Time,
     /// No other value depends on these two, so they need no positions.
     pub drain: DrainPolicy,
+    pub drain_wait: Option<Wait>,
     pub coredns: CorednsSpec,
     pub backup: Backup,
     pub etcd: Etcd,
@@ -193,6 +196,17 @@ pub struct Backup {
     pub schedule: Option<At<Calendar>>,
     pub keep: Option<At<u64>>,
     pub s3: Option<S3>,
+    pub volumes: Option<At<Volumes>>,
+}
+
+/// `[backup.volumes]`
+#[derive(Debug)]
+pub struct Volumes {
+    pub password: Option<PathBuf>,
+    pub credentials: Option<PathBuf>,
+    pub schedule: Option<At<Calendar>>,
+    pub keep: Option<At<u64>>,
+    pub except: Vec<At<Exception>>,
 }
 
 /// `[backup.s3]`

@@ -1,6 +1,8 @@
 //! Turns text into typed values with their positions.
 
+mod backup;
 mod coredns;
+mod drain;
 mod node;
 mod platform;
 mod pool;
@@ -25,6 +27,7 @@ pub fn inventory(document: &Document<'_>, places: &Places) -> Inventory {
     root.need("node", "`[[node]]`, once for each machine");
     let mut cluster = root.table("cluster");
     let is_filled = |table: &Table<'_>| !table.entries().is_empty();
+    let (drain, drain_wait) = root.table("drain").map(drain::drain).unwrap_or_default();
     let mut raw = Inventory {
         default_known_hosts: places.home.as_deref().map(ssh::known_hosts).unwrap_or_default(),
         ssh_config: ssh_config(document, places),
@@ -38,9 +41,10 @@ pub fn inventory(document: &Document<'_>, places: &Places) -> Inventory {
         network: root.table("network").map(tables::network).unwrap_or_default(),
         firewall: root.table("firewall").map(tables::firewall).unwrap_or_default(),
         time: root.table("time").map(tables::time).unwrap_or_default(),
-        drain: root.table("drain").map(tables::drain).unwrap_or_default(),
+        drain,
+        drain_wait,
         etcd: root.table("etcd").map(tables::etcd).unwrap_or_default(),
-        backup: root.table("backup").map(|table| tables::backup(table, places)).unwrap_or_default(),
+        backup: root.table("backup").map(|table| backup::backup(table, places)).unwrap_or_default(),
         encryption: root.table("encryption").map(tables::encryption).unwrap_or_default(),
         security: root.table("security").map(tables::security).unwrap_or_default(),
         oidc: root.table("oidc").filter(is_filled).map(|table| tables::oidc(table, places)),

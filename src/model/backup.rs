@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, fmt};
 
 use serde::{Deserialize, Deserializer, Serialize, de};
-use time::{OffsetDateTime, format_description::well_known::Rfc3339};
+use time::{OffsetDateTime, format_description::well_known::Rfc3339, macros::format_description};
 
 use super::{
     hex::Hex,
@@ -214,6 +214,12 @@ impl Manifest {
     pub fn age(&self, now: i64) -> i64 {
         OffsetDateTime::parse(&self.taken, &Rfc3339).map_or(0, |taken| now - taken.unix_timestamp())
     }
+}
+
+/// A Unix time for people: `2026-11-21 19:00 UTC`.
+pub fn moment_text(at: i64) -> String {
+    let format = format_description!("[year]-[month]-[day] [hour]:[minute] UTC");
+    OffsetDateTime::from_unix_timestamp(at).ok().and_then(|at| at.format(format).ok()).unwrap_or_default()
 }
 
 fn moment<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {

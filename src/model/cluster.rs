@@ -27,6 +27,8 @@ use super::proxy::ProxySpec;
 use super::release::Release;
 use super::s3::S3Spec;
 use super::version::KubeVersion;
+use super::volume::VolumeBackups;
+use super::wait::Wait;
 
 pub use super::node::{NodeSpec, Role};
 pub use super::package::RepositorySpec;
@@ -81,6 +83,9 @@ pub struct ClusterSpec {
     pub time: TimeSpec,
     /// How nodes are drained, unless a command's options say otherwise.
     pub drain: DrainPolicy,
+    /// What each drain waits for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub drain_wait: Option<Wait>,
     /// Backups.
     pub backup: BackupSpec,
     /// How Secrets are encrypted at rest; `None` if they aren't. Can't be turned off again.
@@ -172,6 +177,7 @@ impl ClusterSpec {
             images: ImagesSpec::default(),
             time: TimeSpec::default(),
             drain: DrainPolicy::default(),
+            drain_wait: None,
             backup: BackupSpec::default(),
             encryption: None,
             security: SecurityProfile::default(),
@@ -450,6 +456,9 @@ pub struct BackupSpec {
     /// Where scheduled backups are uploaded to; `None` for no upload.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub s3: Option<S3Spec>,
+    /// Backups of volumes, to that bucket.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub volumes: Option<VolumeBackups>,
 }
 
 /// How strict the settings of Kubernetes are.

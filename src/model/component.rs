@@ -17,6 +17,7 @@ use super::version::KubeVersion;
 /// The components that commands and steps depend on.
 pub const MONITORING: &str = "monitoring";
 pub const LOGS: &str = "logs";
+pub const LOCAL_STORAGE: &str = "local-storage";
 
 /// A component with the settings of the inventory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

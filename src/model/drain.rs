@@ -78,6 +78,9 @@ impl Loss {
     }
 }
 
+/// The taint that makes Kubernetes delete the pods of a node that isn't Ready, and detach their volumes.
+pub const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
+
 const ALL_LOSSES: &str = "--delete-local-data";
 
 /// A PersistentVolume with its data on one node's disks.

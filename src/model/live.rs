@@ -224,6 +224,10 @@ pub struct LiveNode {
 }
 
 impl LiveNode {
+    pub fn is_fenced(&self) -> bool {
+        self.taints.iter().any(|taint| taint.key == super::drain::OUT_OF_SERVICE)
+    }
+
     /// Whether kubeadm labelled it as a control plane.
     pub fn is_control_plane(&self) -> bool {
         self.labels.contains_key("node-role.kubernetes.io/control-plane")

@@ -61,4 +61,6 @@ pub mod subset;
 pub mod timeout;
 pub mod trouble;
 pub mod version;
+pub mod volume;
+pub mod wait;
 pub mod words;

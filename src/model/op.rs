@@ -12,6 +12,8 @@ use super::{
     name::NodeName,
     rolling::{Boots, Settle},
     rotation::Workload,
+    volume::{Claim, Volume},
+    wait::Wait,
 };
 
 /// One change of a node or of the cluster.
@@ -110,6 +112,8 @@ pub enum Late {
     BootstrapToken,
     /// The access key of the S3 account for backups: `s3` (key id and secret, one per line).
     S3Key,
+    /// What opens the backups of volumes: `volumes/password`, and `volumes/s3` like [`S3Key`](Self::S3Key).
+    VolumeKeys,
     /// The logins of registry mirrors: `logins` (a line for each host: the host, then user and password in base64).
     RegistryLogins,
     /// The operator's file with cri-dockerd: `cri-dockerd`.
@@ -152,6 +156,12 @@ pub enum ClusterOp {
     Drain { node: NodeName, returns: bool, policy: DrainPolicy },
     /// Uncordons a node if [`Cordon`](Self::Cordon) cordoned it.
     Uncordon { node: NodeName },
+    /// Waits until the objects of a storage system are in the wanted state.
+    Await(Wait),
+    /// Adds or removes the taint [`OUT_OF_SERVICE`](super::drain::OUT_OF_SERVICE). It isn't added to a node that is Ready.
+    Fence { node: NodeName, is_off: bool },
+    /// Creates a PersistentVolume for a claim. One with its name is replaced, if its node is no longer in the cluster.
+    PlaceVolume { claim: Claim, volume: Volume },
     /// Moves the etcd leadership to another voter if this control plane's member is the leader.
     MoveEtcdLeader { from: NodeName },
     /// Removes a node's etcd member through another member, if the rest keeps its quorum, and checks that it's gone. `peer` is

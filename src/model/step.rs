@@ -353,6 +353,8 @@ pub enum Action {
     NodeLabels,
     /// The systemd timer for a control plane's backups.
     BackupSchedule,
+    /// The timer that backs up the volumes on a node.
+    VolumeBackups,
     /// keepalived on a control plane, if there is a virtual IP.
     VirtualIp,
     /// Checks that the control plane can take that address.

@@ -2,7 +2,7 @@
 
 use super::certificates;
 use crate::{
-    render::{HEADER, schedule},
+    render::{HEADER, schedule, volumes},
     shell,
 };
 
@@ -12,14 +12,16 @@ pub const UNIT_PATH: &str = "/etc/systemd/system/kube-metrics.service";
 
 /// The script that the unit runs every minute.
 pub fn script() -> String {
-    let values: [(&str, &dyn std::fmt::Display); 4] = [
-        ("kb_metrics", &"/run/kube-metrics/kbootstrap.prom"),
-        ("kb_timer", &schedule::TIMER_PATH),
-        ("kb_good", &schedule::GOOD),
-        ("kb_failures", &schedule::FAILURES.join(" ")),
+    let backups = |name: &str, timer: &str, good: &str, failures: [&str; 2]| {
+        format!("kb_backups {}", shell::words([name, timer, good, failures[0], failures[1]]))
+    };
+    let backups = [
+        backups("backup", schedule::TIMER_PATH, schedule::GOOD, schedule::FAILURES),
+        backups("volume_backup", volumes::TIMER_PATH, volumes::GOOD, volumes::FAILURES),
     ];
     let list = shell::function("kb_certificates", &certificates::script());
-    ["#!/bin/sh\n", HEADER, &list, &shell::file(WRITE, &values), "\n"].concat()
+    let write = shell::file(WRITE, &[("kb_metrics", &"/run/kube-metrics/kbootstrap.prom")]);
+    ["#!/bin/sh\n", HEADER, &list, &shell::function("kb_all_backups", &backups.join("\n")), &write, "\n"].concat()
 }
 
 const WRITE: &str = include_str!("metrics/write.sh");
@@ -45,14 +47,10 @@ mod tests {
         let listed =
             format!("unfinished\n@@ /a.crt\n{}{}@@ /b \".crt\n{0}@@ /c.crt\n", certificate(2033), certificate(2030));
         fs::write(at("listed"), listed).unwrap();
-        let values: [(&str, &dyn std::fmt::Display); 4] = [
-            ("kb_metrics", &at("out")),
-            ("kb_timer", &at("timer")),
-            ("kb_good", &at("good")),
-            ("kb_failures", &at("bad")),
-        ];
-        let script =
-            shell::function("kb_certificates", &format!("cat {}", at("listed"))) + &shell::file(WRITE, &values);
+        let backups = format!("kb_backups backup {} {} {}", at("timer"), at("good"), at("bad"));
+        let script = shell::function("kb_certificates", &format!("cat {}", at("listed")))
+            + &shell::function("kb_all_backups", &backups)
+            + &shell::file(WRITE, &[("kb_metrics", &at("out"))]);
         let metrics = || {
             sh_with(&script, &[("PATH", &path)]).unwrap();
             let all = fs::read_to_string(at("out")).unwrap();

@@ -40,8 +40,10 @@ mod schedule;
 mod shared;
 pub mod static_pods;
 pub mod strays;
+mod timer;
 pub mod upgrade;
 pub mod virtual_ip;
+pub mod volumes;
 
 pub use etcd_member::LEAVE as ETCD_LEAVE;
 pub use pki::DRAFT as PKI_DRAFT;
@@ -116,6 +118,7 @@ fn reads_of_action(action: Action) -> Vec<Read> {
         Action::StaticPods => static_pods::reads(),
         Action::KubeletConfig => kubelet::reads(),
         Action::BackupSchedule => schedule::reads(),
+        Action::VolumeBackups => volumes::reads(),
         Action::VirtualIp | Action::VirtualIpFree => virtual_ip::reads(),
         _ => Vec::new(),
     }
@@ -135,6 +138,7 @@ fn judge_action(action: Action, context: &Context<'_>) -> Verdict {
         Action::KubeletConfig => kubelet::judge(context),
         Action::NodeLabels => labels::judge(context),
         Action::BackupSchedule => schedule::judge(context),
+        Action::VolumeBackups => volumes::judge(context),
         Action::VirtualIp => virtual_ip::judge(context),
         Action::VirtualIpFree => virtual_ip::judge_free(context),
         // `judge_cluster` judges the steps of the cluster as a whole.

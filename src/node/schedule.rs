@@ -1,43 +1,26 @@
 //! The timer for scheduled backups on a control plane: installed if the inventory has a schedule, otherwise removed.
 //! Archives are never touched here.
 
+use super::timer::{Key, Timer, own_file};
 use crate::{
-    model::{
-        backup::Schedule,
-        mode::Mode,
-        observe::{ContentRead, FileSeen, Read, UnitSeen},
-        op::{Late, Op},
-        plan::{Change, Verdict},
-        step::{Content, File},
-    },
+    model::{backup::Schedule, mode::Mode, observe::Read, op::Late, plan::Verdict},
     render::{
         s3::KEY_PATH,
         schedule::{self, FOLDER, SCRIPT_PATH, SERVICE, SERVICE_PATH, SUFFIX, TIMER, TIMER_PATH},
     },
-    shell::{self, quote},
-    step::{Context, file, op, write},
+    step::{Context, op},
 };
 
-/// Only root can read it: nobody else needs it.
-const SCRIPT_MODE: Mode = Mode::PRIVATE;
-/// All files of a schedule, except for its archives.
-const FILES: [&str; 4] = [SCRIPT_PATH, SERVICE_PATH, TIMER_PATH, KEY_PATH];
+const BACKUPS: Timer =
+    Timer { timer: TIMER, service: SERVICE, files: &[SCRIPT_PATH, SERVICE_PATH, TIMER_PATH], keys: &[KEY_PATH] };
 /// Counts the archives that stay.
 const COUNTED: &str = "backup-schedule.archives";
-/// systemd's own limit for stopping is 90 s.
-const STOP_S: u32 = 180;
 
 pub fn reads() -> Vec<Read> {
-    let file = |path: &str| Read::File { path: path.to_owned(), content: ContentRead::Always };
     let count = format!("ls {FOLDER} | grep -c '{}$' || :", SUFFIX.replace('.', "\\."));
-    vec![
-        file(SCRIPT_PATH),
-        file(SERVICE_PATH),
-        file(TIMER_PATH),
-        Read::File { path: KEY_PATH.to_owned(), content: ContentRead::Never },
-        Read::Unit(TIMER.to_owned()),
-        Read::Command { id: COUNTED.to_owned(), script: count },
-    ]
+    let mut reads = BACKUPS.reads();
+    reads.push(Read::Command { id: COUNTED.to_owned(), script: count });
+    reads
 }
 
 pub fn judge(context: &Context<'_>) -> Verdict {
@@ -48,110 +31,26 @@ pub fn judge(context: &Context<'_>) -> Verdict {
 }
 
 fn wanted(schedule: &Schedule, context: &Context<'_>) -> Verdict {
-    let of = |path: &str, text, mode| File {
-        path: path.to_owned(),
-        content: Content::Text(text),
-        mode,
-        owner: write::ROOT.to_owned(),
-    };
     let files = [
-        of(SCRIPT_PATH, schedule::script(context.spec, context.node, schedule), SCRIPT_MODE),
-        of(SERVICE_PATH, schedule::service(), Mode::PUBLIC),
-        of(TIMER_PATH, schedule::timer(schedule), Mode::PUBLIC),
+        own_file(SCRIPT_PATH, schedule::script(context.spec, context.node, schedule), Mode::PRIVATE),
+        own_file(SERVICE_PATH, schedule::service(), Mode::PUBLIC),
+        own_file(TIMER_PATH, schedule::timer(schedule), Mode::PUBLIC),
     ];
-    let mut all = Change::default();
-    match key(context) {
-        Verdict::Satisfied => {}
-        Verdict::Change(change) => all = change,
-        other => return other,
-    }
-    let mut writes_timer = false;
-    for file in &files {
-        match file::judge(file, context) {
-            Verdict::Satisfied => {}
-            Verdict::Change(mut change) => {
-                writes_timer |= file.path == TIMER_PATH;
-                if let Some(FileSeen::Absent) = context.seen.files.get(&file.path) {
-                    // A plan doesn't show a new script in full, only changes in an existing one.
-                    change.diff.truncate(1);
-                }
-                all.diff.extend(change.diff);
-                all.ops.extend(change.ops);
-            }
-            other => return other,
-        }
-    }
-    let absent = UnitSeen::default();
-    let unit = context.seen.units.get(TIMER).unwrap_or(&absent);
-    if unit.enabled != "enabled" || unit.active != "active" || unit.needs_reload {
-        all.diff.push(format!("~ {TIMER}: start ({})", schedule.calendar));
-    }
-    if all.diff.is_empty() {
-        return Verdict::Satisfied;
-    }
-    if writes_timer {
-        all.ops.insert(0, understood(schedule));
-    }
-    let script = format!("systemctl daemon-reload && systemctl -q enable {TIMER} && systemctl restart {TIMER}");
-    all.ops.push(op::node("backup.schedule", format!("run {TIMER}"), script, op::QUICK_S));
-    Verdict::Change(all)
+    BACKUPS.install(schedule, vec![key(context)], &files, context)
 }
 
-/// The secret key of the S3 account. A plan knows only its digest. If the operator's machine doesn't have the key,
-/// nodes that have one keep it.
 fn key(context: &Context<'_>) -> Verdict {
-    let there = match context.seen.files.get(KEY_PATH) {
-        None => return Verdict::Unknown(format!("{KEY_PATH} wasn't read")),
-        Some(FileSeen::Absent) => None,
-        Some(FileSeen::File { sha256, mode, owner, .. }) => Some((sha256, *mode, owner.as_str())),
-        Some(_) => {
-            return op::refused(format!("{KEY_PATH} exists but isn't a file"), "check what it is, and move it away");
-        }
-    };
     let Some(s3) = &context.spec.backup.s3 else {
-        let script = format!("rm -f {KEY_PATH}");
-        let op = || op::node("backup.key", format!("remove {KEY_PATH}"), script, op::QUICK_S);
-        return there.map_or(Verdict::Satisfied, |_| op::change(vec![format!("- {KEY_PATH}")], vec![op()]));
+        let op = op::node("backup.key", format!("remove {KEY_PATH}"), format!("rm -f {KEY_PATH}"), op::QUICK_S);
+        let is_there = context.seen.has_file(KEY_PATH);
+        return if is_there { op::change(vec![format!("- {KEY_PATH}")], vec![op]) } else { Verdict::Satisfied };
     };
-    let diff = match (&s3.digest, there) {
-        (None, Some(_)) => return Verdict::Satisfied,
-        (None, None) => {
-            return op::refused(
-                format!("can't read the secret key of the S3 account from {}", s3.credentials.display()),
-                "`backup.s3.credentials` must name a file in the AWS CLI's format: aws_access_key_id = … and \
-                 aws_secret_access_key = …",
-            );
-        }
-        (Some(wanted), Some((found, 0o600, "root"))) if wanted == found => return Verdict::Satisfied,
-        (Some(_), Some(_)) => format!("~ {KEY_PATH}: secret key of the S3 account, for root only"),
-        (Some(_), None) => format!("+ {KEY_PATH}: secret key of the S3 account, for root only"),
-    };
-    let script = write::put(KEY_PATH, write::Source::Input("s3"), Mode::PRIVATE, write::ROOT);
-    let op = op::node_with("backup.key", format!("write {KEY_PATH}"), script, op::QUICK_S, vec![Late::S3Key]);
-    op::change(vec![diff], vec![op])
-}
-
-/// Makes sure that the node's systemd understands the schedule before it's written.
-fn understood(schedule: &Schedule) -> Op {
-    let calendar = quote(schedule.calendar.as_str());
-    let script = format!("systemd-analyze calendar {calendar} > /dev/null");
-    op::node("backup.calendar", format!("check the schedule {} with systemd", schedule.calendar), script, op::QUICK_S)
+    Key::s3(KEY_PATH, &s3.credentials, s3.digest.as_ref(), Late::S3Key, "s3").judge(context)
 }
 
 fn unwanted(context: &Context<'_>) -> Verdict {
-    let there = |path: &&str| !matches!(context.seen.files.get(*path), None | Some(FileSeen::Absent));
-    let mut diff: Vec<String> = FILES.iter().filter(|path| there(path)).map(|path| format!("- {path}")).collect();
-    if diff.is_empty() {
-        return Verdict::Satisfied;
-    }
-    if let Some(count) = archives(context).filter(|count| *count > 0) {
-        diff.push(format!("  {count} archives stay in {FOLDER}"));
-    }
-    let script = shell::file(
-        include_str!("schedule/remove.sh"),
-        &[("kb_timer", &TIMER), ("kb_service", &SERVICE), ("kb_files", &FILES.join(" "))],
-    );
-    op::change(diff, vec![op::node("backup.unschedule", format!("remove {TIMER}"), script, STOP_S)])
+    let count = archives(context).filter(|count| *count > 0);
+    BACKUPS.remove(count.map(|count| format!("{count} archives stay in {FOLDER}")), context)
 }
 
 fn archives(context: &Context<'_>) -> Option<usize> {
@@ -162,7 +61,10 @@ fn archives(context: &Context<'_>) -> Option<usize> {
 mod tests {
     use super::*;
     use crate::{
-        model::{observe::CommandSeen, s3::S3Spec},
+        model::{
+            observe::{CommandSeen, FileSeen, UnitSeen},
+            s3::S3Spec,
+        },
         step::testing::{World, change, kinds, reason, script},
     };
 

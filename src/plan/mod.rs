@@ -11,6 +11,7 @@ pub mod defrag;
 pub mod encryption;
 pub mod expand;
 pub mod expiry;
+pub mod fence;
 mod firewall;
 pub mod fixed;
 pub mod layout;
@@ -32,6 +33,7 @@ mod signing_keys;
 mod turn;
 pub mod upgrade;
 mod values;
+pub mod volumes;
 
 pub use basis::{identity, leader};
 pub use build::{Input, build};
@@ -39,10 +41,12 @@ pub use scope::{Move, Scope};
 
 use crate::{
     model::{
+        cluster::ClusterSpec,
         facts::Kubernetes,
         hex::Hex,
+        live::LiveNode,
         name::{ClusterName, NodeName},
-        op::Op,
+        op::{ClusterOp, Op},
         plan::{Chain, Gate, Item, Owner, Plan, Refusal, Verdict},
         step::StepId,
     },
@@ -57,6 +61,19 @@ fn item(step: &str, title: &str, verdict: Verdict) -> Item {
 /// The item of a step that always runs these ops.
 fn runs(step: &str, title: &str, ops: Vec<Op>) -> Item {
     item(step, title, op::change(Vec::new(), ops))
+}
+
+/// The op that waits for the storage system before a node is cordoned. Afterwards, the node itself may be what that waits for.
+fn storage_wait(spec: &ClusterSpec, node: Option<&LiveNode>) -> Option<Op> {
+    let wait = spec.drain_wait.as_ref().filter(|_| node.is_some_and(|node| !node.cordoned))?;
+    let call = ClusterOp::Await(wait.clone());
+    Some(op::cluster("storage.wait", format!("wait until {wait}"), call, wait.timeout.seconds()))
+}
+
+/// The line in a diff and the op that delete the Node object of a machine that is gone.
+fn delete_node(name: &NodeName, node: &LiveNode) -> (String, Op) {
+    let call = ClusterOp::DeleteNode { node: name.clone(), machine_id: Some(node.machine_id.clone()) };
+    (format!("- Node/{name}"), op::cluster("node.delete", format!("delete node {name}"), call, 60))
 }
 
 /// The item of a check: satisfied if there is no reason to refuse.

@@ -15,7 +15,6 @@ use crate::{
         name::NodeName,
         node::NodeSpec,
         observe::{Observation, Seen},
-        op::ClusterOp,
         plan::{Chain, Change, Extent, Gate, Owner, Plan, Refusal, Verdict},
         trouble::Trouble,
     },
@@ -183,8 +182,7 @@ fn forget(input: &Input<'_>, live: &Live, terms: &Terms) -> Plan {
             }
             None => terms.destroyed.contains(name),
         };
-        let call = ClusterOp::DeleteNode { node: name.clone(), machine_id: Some(object.machine_id.clone()) };
-        is_gone.then(|| (format!("- Node/{name}"), op::cluster("node.delete", format!("delete node {name}"), call, 60)))
+        is_gone.then(|| super::delete_node(name, object))
     });
     let (diff, ops): (Vec<_>, Vec<_>) = items.unzip();
     let disrupts = Some("the pods of these nodes start elsewhere, and volumes on their disks are lost".to_owned());

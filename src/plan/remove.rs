@@ -233,6 +233,7 @@ impl<'a> View<'a> {
         }
         items.extend(volumes::refusal(self));
         items.extend(self.virtual_ip());
+        items.extend(self.storage());
         items.push(item("remove.cordon", "no new pods", self.cordon()));
         items.push(item("remove.drain", "its pods run elsewhere", self.drain()));
         if self.holds_member() {
@@ -263,6 +264,12 @@ impl<'a> View<'a> {
         let ip = self.leaving.input.spec.endpoint.virtual_ip.filter(|_| serves)?;
         let stop = change([format!("- keepalived for {ip}")], [node::virtual_ip::stop()], None);
         Some(item("remove.virtual-ip", "it doesn't take the virtual IP", stop))
+    }
+
+    /// The storage can't miss a node that is down already.
+    fn storage(&self) -> Option<Item> {
+        let wait = super::storage_wait(self.leaving.input.spec, self.node.filter(|node| node.ready))?;
+        Some(super::runs("remove.storage", "the storage is healthy", vec![wait]))
     }
 
     fn cordon(&self) -> Verdict {

@@ -5,13 +5,14 @@
 
 use std::collections::BTreeMap;
 
-use super::{after_preflight, guard, item};
+use super::{Input, after_preflight, guard, item};
 use crate::{
     error::{Error, ExitStatus},
     model::{
         backup::{Machine, Manifest},
         cluster::{ClusterSpec, NodeSpec},
         facts::Disk,
+        live::LiveNode,
         name::NodeName,
         observe::Observation,
         op::Excuse,
@@ -188,6 +189,21 @@ fn items(input: &Restoring<'_>, node: &NodeSpec, observation: &Observation, firs
         items.push(item("restore.files", "CAs and snapshot are ready for kubeadm init", lay));
     }
     items
+}
+
+/// Deletes the Node objects of workers that the operator has declared destroyed, unless their machines answer. Their pods start
+/// elsewhere, and new machines can take their names.
+pub fn forget(input: &Input<'_>, destroyed: &[NodeName]) -> Plan {
+    let is_gone = |name: &NodeName, node: &LiveNode| match input.observations.get(name) {
+        Some(Observation::Seen(seen)) => seen.facts.identity.machine_id != node.machine_id,
+        _ => true,
+    };
+    let nodes = input.cluster.live().into_iter().flat_map(|live| &live.nodes);
+    let gone = nodes.filter(|(name, node)| destroyed.contains(name) && is_gone(name, node));
+    let (diff, ops): (Vec<_>, Vec<_>) = gone.map(|(name, node)| super::delete_node(name, node)).unzip();
+    let verdict = if ops.is_empty() { Verdict::Satisfied } else { op::change(diff, ops) };
+    let items = vec![item("restore.nodes", "the cluster has only machines that exist", verdict)];
+    Plan { chains: vec![Chain { owner: Owner::Cluster, items }], ..Plan::default() }
 }
 
 /// The old cluster's files are moved aside and still use their space, so only free space counts.

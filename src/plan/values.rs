@@ -54,6 +54,7 @@ pub fn sysctls(name: Name, spec: &ClusterSpec) -> Vec<(String, String)> {
 
 pub fn packages(name: Name, spec: &ClusterSpec, node: &NodeSpec) -> Vec<Package> {
     match name {
+        Name::VolumeBackupPackages => render::packages::volume_backups(spec),
         Name::BackupPackages => render::packages::backup(spec),
         Name::BasePackages => render::packages::base(),
         Name::RuntimePackages => render::packages::runtime(spec, spec.runtime_of(node)),

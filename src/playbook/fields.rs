@@ -69,7 +69,7 @@ const ASSERTS: [(&str, Assert); 17] = [
     ("apparmor", Assert::Apparmor),
 ];
 
-const ACTIONS: [(&str, Action); 21] = [
+const ACTIONS: [(&str, Action); 22] = [
     ("cri-dockerd", Action::CriDockerd),
     ("image-mirrors", Action::ImageMirrors),
     ("pki", Action::Pki),
@@ -82,6 +82,7 @@ const ACTIONS: [(&str, Action); 21] = [
     ("kubelet-config", Action::KubeletConfig),
     ("node-labels", Action::NodeLabels),
     ("backup-schedule", Action::BackupSchedule),
+    ("volume-backups", Action::VolumeBackups),
     ("virtual-ip", Action::VirtualIp),
     ("virtual-ip-free", Action::VirtualIpFree),
     ("cluster-identity", Action::ClusterIdentity),

@@ -60,6 +60,7 @@ macro_rules! names {
 names! {
     AddonImages, "addon-images", Images, "The images of kube-proxy and CoreDNS.";
     AptProxy, "apt-proxy", Text, "The proxy for apt; no file without a proxy.";
+    VolumeBackupPackages, "volume-backup-packages", Packages, "restic; empty without `[backup.volumes]`.";
     BackupPackages, "backup-packages", Packages, "The tool that encrypts scheduled backups; empty without a backup schedule.";
     BasePackages, "base-packages", Packages, "Tools that kubelet, kubeadm and kbootstrap need.";
     ClusterCa, "cluster-ca", Text, "The cluster's CA certificate; known once it is created.";

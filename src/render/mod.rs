@@ -30,6 +30,7 @@ pub mod static_pods;
 pub mod taints;
 pub mod test_pod;
 pub mod virtual_ip;
+pub mod volumes;
 pub mod yaml;
 
 mod authentication;

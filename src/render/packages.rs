@@ -71,6 +71,10 @@ pub fn backup(spec: &ClusterSpec) -> Vec<Package> {
     if spec.backup.schedule.is_some() { vec![any("age")] } else { Vec::new() }
 }
 
+pub fn volume_backups(spec: &ClusterSpec) -> Vec<Package> {
+    spec.backup.volumes.iter().map(|_| any("restic")).collect()
+}
+
 /// chrony, if kbootstrap manages time synchronisation.
 pub fn time(spec: &ClusterSpec) -> Vec<Package> {
     if spec.time.manage { vec![any("chrony")] } else { Vec::new() }

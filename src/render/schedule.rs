@@ -117,10 +117,14 @@ NoNewPrivileges=yes
 /// `kube-backup.timer`. Each machine has its own fixed delay of up to a quarter of an hour, so that not all members write a
 /// snapshot at the same time. If a machine was off at the scheduled time, it catches up later.
 pub fn timer(schedule: &Schedule) -> String {
+    timer_for("the cluster", schedule)
+}
+
+pub(super) fn timer_for(what: &str, schedule: &Schedule) -> String {
     format!(
         "{HEADER}\
 [Unit]
-Description=When backups of the cluster are taken
+Description=When backups of {what} are taken
 
 [Timer]
 OnCalendar={}

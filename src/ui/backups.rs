@@ -2,13 +2,13 @@
 
 use std::{collections::BTreeMap, fmt::Write};
 
-use time::{OffsetDateTime, macros::format_description};
+use time::OffsetDateTime;
 
 use super::{Paint, indented, table};
 use crate::{
     backup::age,
     model::{
-        backup::{Kept, Schedule},
+        backup::{Kept, Schedule, moment_text},
         name::NodeName,
     },
 };
@@ -27,9 +27,8 @@ pub struct BackupRow {
 
 /// One line per backup.
 pub fn backups(rows: &[BackupRow]) -> String {
-    let when = format_description!("[year]-[month]-[day] [hour]:[minute] UTC");
     let line = |row: &BackupRow| {
-        let at = row.at.format(when).unwrap_or_default();
+        let at = moment_text(row.at.unix_timestamp());
         let node = row.node.as_ref().map(|node| format!("{node}  ")).unwrap_or_default();
         format!("{at}  {:>8} KiB  {node}{}\n", row.bytes.div_ceil(1024), indented(&row.path, 6))
     };

@@ -29,6 +29,7 @@ mod screen;
 mod status;
 mod summary;
 mod table;
+mod volumes;
 
 pub use audit::{AuditOutcome, AuditRow, audit};
 pub use autoscale::autoscale;
@@ -54,6 +55,7 @@ pub use scan::scan;
 pub use screen::Screen;
 pub use status::{ClusterState, EtcdStatus, NodeState, NodeStatus, Status, problems_first, status};
 pub use summary::{Row, ready, summary};
+pub use volumes::{VolumeRow, snapshots, volume_rows, volumes};
 
 /// Indents all lines after the first, so that none of them can look like a line of kbootstrap's own.
 pub fn indented(text: &str, depth: usize) -> String {
@@ -61,7 +63,7 @@ pub fn indented(text: &str, depth: usize) -> String {
 }
 
 /// A number with its noun: `1 node`, `2 nodes`.
-fn counted(number: usize, what: &str) -> String {
+pub fn counted(number: usize, what: &str) -> String {
     format!("{number} {what}{}", if number == 1 { "" } else { "s" })
 }
 

@@ -159,6 +159,7 @@ fn late_name(late: Late) -> &'static str {
         Late::BootstrapToken => "the bootstrap token",
         Late::CriDockerd => "cri-dockerd",
         Late::S3Key => "the key of the S3 account",
+        Late::VolumeKeys => "the keys for backups of volumes",
         Late::RegistryLogins => "the logins of registries",
         Late::Encryption(Keys::Present) => "the encryption keys of Secrets",
         Late::Encryption(Keys::First | Keys::Next) => "the new key",
@@ -179,7 +180,7 @@ fn known_after(late: Late, item: &Item, plan: &Plan) -> String {
         }
         Late::NextPki => return format!("{name}: read from a control plane or created during the run"),
         Late::BootstrapToken => "kubernetes.init",
-        Late::S3Key | Late::RegistryLogins | Late::CriDockerd => {
+        Late::S3Key | Late::VolumeKeys | Late::RegistryLogins | Late::CriDockerd => {
             return format!("{name}: read from this machine during the run");
         }
         Late::Encryption(_) => "endpoint.encryption",

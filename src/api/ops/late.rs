@@ -60,6 +60,7 @@ impl Actions {
             Late::NextKubelet => self.issue(Leaf::Kubelet, &self.next_ca(Ca::Kubernetes).await?, node)?,
             Late::NextKubeletClient => self.issue(Leaf::KubeletClient, &self.next_ca(Ca::Kubernetes).await?, node)?,
             Late::S3Key => vec![LateContent::new("s3", self.s3_key()?.expose())],
+            Late::VolumeKeys => self.volume_keys()?,
             Late::RegistryLogins => vec![LateContent::new("logins", self.registry_logins()?.expose())],
             Late::CriDockerd => vec![self.cri_dockerd().await?],
             Late::NextPki => {
@@ -99,6 +100,14 @@ impl Actions {
         let what = "read the secret key of the S3 account";
         let path = self.setup.s3_key.as_ref().ok_or_else(|| ActionError::new(what, "the inventory names no file"))?;
         credentials::read(path).map_err(|why| ActionError::new(what, why))
+    }
+
+    /// Those that this machine has. A plan needs no others.
+    fn volume_keys(&self) -> Result<Vec<LateContent>, ActionError> {
+        let what = "read the keys for backups of volumes";
+        let files = self.setup.volume_keys.as_ref().ok_or_else(|| ActionError::new(what, "the inventory has none"))?;
+        let keys = ["volumes/password", "volumes/s3"].into_iter().zip(credentials::of_volumes(files));
+        Ok(keys.filter_map(|(name, key)| Some(LateContent::new(name, key.ok()?.expose()))).collect())
     }
 
     /// The logins of the mirrors, from the operator's file.
@@ -249,6 +258,7 @@ mod tests {
             s3_key: None,
             images: Default::default(),
             cri_dockerd: None,
+            volume_keys: None,
         };
         Actions::new(Arc::new(FakeConnector::to([leader])), setup)
     }
@@ -310,6 +320,7 @@ mod tests {
             s3_key: None,
             images: Default::default(),
             cri_dockerd: None,
+            volume_keys: None,
         };
         Actions::new(Arc::new(FakeConnector::to([node])), setup)
     }

@@ -11,6 +11,7 @@ mod drain;
 mod encryption;
 mod error;
 mod etcd;
+mod fence;
 mod found;
 mod genesis;
 mod health_check;
@@ -24,7 +25,9 @@ mod secrets;
 mod session;
 mod set;
 mod settle;
+mod storage;
 mod token;
+mod volume;
 mod wait;
 mod waiting;
 
@@ -51,6 +54,7 @@ use crate::model::name::{ClusterName, NodeName};
 use crate::model::node::NodeSpec;
 use crate::model::op::ClusterOp;
 use crate::model::secret::Secret;
+use crate::model::volume::KeyFiles;
 use crate::pki::SharedFile;
 use crate::transport::Connector;
 use genesis::Genesis;
@@ -80,6 +84,8 @@ pub struct Setup {
     pub test_image: String,
     /// The operator's file with the secret key of the S3 account for backups.
     pub s3_key: Option<PathBuf>,
+    /// The same for backups of volumes.
+    pub volume_keys: Option<KeyFiles>,
     /// The mirrors, with the operator's file with their logins.
     pub images: ImagesSpec,
     /// The operator's file with cri-dockerd.
@@ -162,6 +168,9 @@ impl Actions {
                 drain::drain(&self.session, &self.setup.test_image, node, *returns, *policy, until, waiting).await
             }
             ClusterOp::Uncordon { node } => cordon::uncordon(&self.session, node).await,
+            ClusterOp::Await(wait) => storage::wait(&self.session, wait, until, waiting).await,
+            ClusterOp::Fence { node, is_off } => fence::set(&self.session, node, *is_off).await,
+            ClusterOp::PlaceVolume { claim, volume } => volume::place(&self.session, claim, volume).await,
             ClusterOp::MoveEtcdLeader { from } => etcd::move_leader(&self.session, from, until).await,
             ClusterOp::RemoveEtcdMember { node, peer } => etcd::remove_member(&self.session, node, peer, until).await,
             ClusterOp::DeleteNode { node, machine_id } => {

@@ -3,6 +3,7 @@
 pub mod add;
 pub mod convert;
 pub mod defrag;
+pub mod fence;
 pub mod maintain;
 pub mod recover;
 pub mod remove;
@@ -14,4 +15,5 @@ pub mod rotate_key;
 pub mod schedule;
 pub mod up;
 pub mod upgrade;
+pub mod volumes;
 mod witness;

@@ -1,10 +1,11 @@
-//! `restore`: three runs in a row. The first replaces what the control planes have by the backup, the second starts them as `up`
-//! would, and the third connects the workers.
+//! `restore`: several runs in a row. The first replaces what the control planes have by the backup, and the second starts them as
+//! `up` would. The others forget destroyed workers, connect the rest, and restore lost volumes.
 
 use std::path::Path;
 
 use time::OffsetDateTime;
 
+use super::volumes;
 use crate::{
     backup::{self, Verified},
     engine::{Change, Desired, Failure, MayChange, Needs, Quorum, Rules, Session, Survey, Workflow, ca},
@@ -15,9 +16,10 @@ use crate::{
         format::Record,
         name::{ClusterName, NodeName},
         plan::{Owner, Plan},
-        step::{Action, StepKind},
+        step::{Action, Step, StepKind},
     },
-    plan::{self, Scope, restore},
+    plan::{self, Scope, restore, volumes::Wanted},
+    shell,
 };
 
 /// A backup, and the operator's options for restoring it.
@@ -26,7 +28,7 @@ pub struct Restore<'a> {
     /// The file with the age key that decrypts it.
     pub identity: &'a Path,
     pub trust: Trust<'a>,
-    /// Control planes of the backup that are gone for good.
+    /// Nodes of the backup that are gone for good.
     pub destroyed: &'a [NodeName],
     /// The cluster's name, if it was given in advance.
     pub confirmed: Option<&'a ClusterName>,
@@ -128,13 +130,37 @@ impl Checked<'_> {
         let needs_workers =
             |kind: &StepKind| matches!(kind, StepKind::Action(Action::HealthCheck | Action::CorednsSpread));
         desired.cluster_steps = steps.iter().filter(|step| !needs_workers(&step.kind)).cloned().collect();
+        // Nor does the cluster have to wait for a bucket.
+        let node_steps = desired.steps.clone();
+        let is_for_volumes = |step: &Step| matches!(step.kind, StepKind::Action(Action::VolumeBackups));
+        desired.steps.values_mut().for_each(|steps| steps.retain(|step| !is_for_volumes(step)));
         let formed = session.run(&desired, &mut Start).await?;
         if !session.continues_after(formed) {
             return Ok(formed);
         }
         desired.scope = Scope::All;
-        desired.cluster_steps = steps;
-        session.run(&desired, &mut Start).await
+        (desired.cluster_steps, desired.steps) = (steps, node_steps);
+        if !self.0.destroyed.is_empty() {
+            let forgotten = session.run(&desired, &mut Forget(self.0.destroyed)).await?;
+            if !session.continues_after(forgotten) {
+                return Ok(forgotten);
+            }
+        }
+        let started = session.run(&desired, &mut Start).await;
+        if desired.spec.backup.volumes.is_none() {
+            return started;
+        }
+        // From here on, the same command would replace the cluster again.
+        let inventory = shell::quote(&session.inventory.display().to_string());
+        let command = format!("kbootstrap volume restore -f {inventory}");
+        if !started.as_ref().is_ok_and(|status| session.continues_after(*status)) {
+            session.say(&format!("No volume was restored. After `kbootstrap up` has succeeded, run `{command}`."));
+            return started;
+        }
+        session
+            .say(&format!("The cluster is restored. To continue with its volumes after a failure, run `{command}`."));
+        let session = Session { plan_command: format!("{command} --plan"), command, ..session };
+        volumes::restore(&session, desired, &Wanted::default()).await
     }
 }
 
@@ -175,6 +201,19 @@ impl Workflow for Lay<'_> {
             .map_err(|why| failed().node(&first.name).cause(why))?;
         self.laid = true;
         Ok(())
+    }
+}
+
+/// Deletes the Node objects of destroyed workers.
+struct Forget<'a>(&'a [NodeName]);
+
+impl Workflow for Forget<'_> {
+    fn rules(&self) -> Rules {
+        Start.rules()
+    }
+
+    async fn plan(&mut self, change: &Change<'_>, survey: &Survey) -> Result<Plan, Failure> {
+        Ok(restore::forget(&change.desired.input(survey), self.0))
     }
 }
 

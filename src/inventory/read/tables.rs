@@ -7,13 +7,12 @@ use crate::diag::Problem;
 use crate::diag::toml::{At, Table, Value};
 use crate::inventory::keys::elsewhere;
 use crate::inventory::raw::{
-    Authorization, Backup, Cluster, Encryption, Endpoint, Etcd, Firewall, Images, Network, Oidc, Overrides, Proxy,
-    Repository, S3, Security, Time,
+    Authorization, Cluster, Encryption, Endpoint, Etcd, Firewall, Images, Network, Oidc, Overrides, Proxy, Repository,
+    Security, Time,
 };
 use crate::inventory::{Places, owned};
 use crate::model::authorization::OnFailure;
 use crate::model::cluster::{EndpointKind, Mtu, NetworkKind, SecurityProfile};
-use crate::model::drain::{DrainPolicy, OnBlocked};
 use crate::model::encryption::EncryptionProvider;
 use crate::model::etcd::EtcdLayout;
 use crate::model::invalid::Invalid;
@@ -195,77 +194,12 @@ pub fn time(mut table: Table<'_>) -> Time {
     time
 }
 
-/// `[drain]`
-pub fn drain(mut table: Table<'_>) -> DrainPolicy {
-    let usual = DrainPolicy::default();
-    let choices = [OnBlocked::Abort, OnBlocked::Force].map(|choice| (choice.as_str(), choice));
-    let drain = DrainPolicy {
-        timeout: table.parsed("timeout").map_or(usual.timeout, |given| given.value),
-        on_blocked: table.choice("on-blocked", &choices).map_or(usual.on_blocked, |given| given.value),
-        delete_emptydir_data: table.boolean("delete-emptydir-data").is_some_and(|given| given.value),
-        delete_unmanaged_pods: table.boolean("delete-unmanaged-pods").is_some_and(|given| given.value),
-        ..usual
-    };
-    table.finish(elsewhere);
-    drain
-}
-
 /// `[etcd]`
 pub fn etcd(mut table: Table<'_>) -> Etcd {
     let layouts = [("stacked", EtcdLayout::Stacked), ("service", EtcdLayout::Service)];
     let etcd = Etcd { layout: table.choice("layout", &layouts) };
     table.finish(elsewhere);
     etcd
-}
-
-/// `[backup]`
-pub fn backup(mut table: Table<'_>, places: &Places) -> Backup {
-    let given = table.value("recipients").is_some();
-    let backup = Backup {
-        recipients: table.list("recipients"),
-        schedule: table.parsed("schedule"),
-        keep: table.number("keep", 1, 1000),
-        s3: table.table("s3").filter(|table| !table.entries().is_empty()).map(|table| s3(table, places)),
-    };
-    if let (Some(schedule), true) = (&backup.schedule, backup.recipients.is_empty()) {
-        // If `recipients` was set but refused, there is a problem already.
-        if !given || table.find(&["recipients"]).is_some_and(|(_, value)| value.array().is_empty()) {
-            let problem =
-                Problem::at(schedule.span.clone(), "scheduled backups need an age recipient to encrypt them to");
-            table.document().push(
-                problem
-                    .hint("create a key with age-keygen and add its recipient to [backup]: recipients = [\"age1…\"]"),
-            );
-        }
-    }
-    if let (Some(keep), false) = (&backup.keep, table.find(&["schedule"]).is_some()) {
-        let problem = Problem::at(keep.span.clone(), "`keep` has no effect without a schedule");
-        table.document().push(problem.hint("add a schedule, such as schedule = \"daily\", or remove `keep`"));
-    }
-    if let (Some((span, _)), false) = (table.find(&["s3"]), table.find(&["schedule"]).is_some())
-        && backup.s3.is_some()
-    {
-        let problem = Problem::at(span, "`s3` has no effect without a schedule");
-        table.document().push(problem.hint("add a schedule, such as schedule = \"daily\", or remove `s3`"));
-    }
-    table.finish(elsewhere);
-    backup
-}
-
-/// `[backup.s3]`
-fn s3(mut table: Table<'_>, places: &Places) -> S3 {
-    table.need("endpoint", "`endpoint = \"https://s3.example.com\"`");
-    table.need("bucket", "`bucket = \"backups\"`");
-    table.need("credentials", "`credentials = \"~/.aws/credentials\"`, the file with the access key");
-    let s3 = S3 {
-        endpoint: table.parsed("endpoint"),
-        bucket: table.parsed("bucket"),
-        region: table.parsed("region"),
-        prefix: table.parsed("prefix"),
-        credentials: path(&mut table, "credentials", places),
-    };
-    table.finish(elsewhere);
-    s3
 }
 
 /// `[encryption]`

@@ -1,4 +1,5 @@
-# Writes metrics for node_exporter. The generated function kb_certificates lists the node's certificates.
+# Writes metrics for node_exporter. The generated function kb_certificates lists the node's certificates, and
+# kb_all_backups calls kb_backups for each kind.
 set -eu
 export LC_ALL=C
 
@@ -18,15 +19,18 @@ $kb_line" ;;
   done | sort -k 1,1 -k 2n | awk '!seen[$1]++ { print "kbootstrap_certificate_expiry_timestamp_seconds{path=\"" $1 "\"} " $2 }'
 }
 
+# kb_backups NAME TIMER GOOD FAILURE…: the metrics of a kind of backup, from these files.
 kb_backups() {
-  kb_failed=0
-  for kb_file in $kb_failures; do
+  kb_name=$1 kb_timer=$2 kb_good=$3 kb_failed=0
+  [ -e "$kb_timer" ] || return 0
+  shift 3
+  for kb_file; do
     if [ -e "$kb_file" ]; then kb_failed=1; fi
   done
-  echo "kbootstrap_backup_failed $kb_failed"
+  echo "kbootstrap_${kb_name}_failed $kb_failed"
   if [ -s "$kb_good" ]; then
     read -r kb_since _ < "$kb_good"
-    echo "kbootstrap_backup_success_timestamp_seconds $kb_since"
+    echo "kbootstrap_${kb_name}_success_timestamp_seconds $kb_since"
   else
     kb_since=$(stat -c %Y "$kb_timer")
   fi
@@ -34,13 +38,13 @@ kb_backups() {
   kb_due=$(systemd-analyze calendar --base-time="@$kb_since" -- "$(sed -n 's/^OnCalendar=//p' "$kb_timer")" |
     sed -nE 's/^ *(Next elapse|\(in UTC\)): //p' | tail -n 1)
   if [ -n "$kb_due" ] && [ "$kb_due" != never ]; then
-    echo "kbootstrap_backup_due_timestamp_seconds $(date -d "$kb_due" +%s)"
+    echo "kbootstrap_${kb_name}_due_timestamp_seconds $(date -d "$kb_due" +%s)"
   fi
 }
 
 {
   kb_expiry
-  if [ -e "$kb_timer" ]; then kb_backups; fi
+  kb_all_backups
   echo "kbootstrap_metrics_timestamp_seconds $(date +%s)"
 } > "$kb_metrics.new"
 mv -f "$kb_metrics.new" "$kb_metrics"

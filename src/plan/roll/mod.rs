@@ -78,7 +78,9 @@ impl<'a> Roll<'a> {
             OnBlocked::Abort => String::new(),
         };
         let disrupts = Some(format!("its pods are evicted{forced}, and it is out of service for a minute or two"));
-        let change = Change { diff: vec![], ops: vec![cordon(node), drain.needs_turn()], disrupts };
+        let wait = super::storage_wait(self.spec, self.live.nodes.get(node));
+        let ops = wait.into_iter().chain([cordon(node), drain.needs_turn()]).collect();
+        let change = Change { diff: vec![], ops, disrupts };
         item(&self.id("drain"), "its pods run elsewhere", Verdict::Change(change))
     }
 

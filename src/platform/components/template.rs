@@ -66,6 +66,7 @@ fn cluster(spec: Option<&ClusterSpec>) -> Json {
         "open_nodes": spec.map_or(2, |_| nodes().filter(is_open).filter(|(_, node)| node.pool.is_none()).count()),
         "pools": spec.is_some_and(|spec| !spec.pools.is_empty()),
         "proxy": proxy,
+        "volume_backups": spec.is_some_and(|spec| spec.backup.volumes.is_some()),
     })
 }
 

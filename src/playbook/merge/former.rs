@@ -16,6 +16,7 @@ const LATER: &[&str] = &[
     "firewall.unit",
     "kubernetes.control-plane",
     "kubernetes.images",
+    "kubernetes.volume-backups",
     "monitoring",
     "monitoring.script",
     "monitoring.service",
@@ -24,6 +25,7 @@ const LATER: &[&str] = &[
     "os.pod-routes",
     "packages.proxy",
     "packages.virtual-ip",
+    "packages.volume-backups",
     "platform",
     "platform.manifests",
     "preflight.apparmor",
@@ -45,6 +47,15 @@ const LATER: &[&str] = &[
     "runtime.docker-proxy",
     "runtime.mirrors",
     "runtime.proxy",
+    "shared-storage",
+    "shared-storage.initiator",
+    "shared-storage.iscsid",
+    "shared-storage.modules",
+    "shared-storage.modules-at-boot",
+    "shared-storage.multipath",
+    "shared-storage.packages",
+    "shared-storage.rpcbind",
+    "shared-storage.rpcbind-socket",
 ];
 
 /// Today's id of the step that a playbook names.

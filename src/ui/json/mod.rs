@@ -27,7 +27,7 @@ pub use status::status;
 
 use serde::Serialize;
 
-use crate::model::{event::Stamped, former, scan::Scan, server::LogRow};
+use crate::model::{event::Stamped, former, name::NodeName, scan::Scan, server::LogRow};
 use crate::plan::capacity::{autoscale::Decision, cost::Cost};
 
 /// One event (`kbootstrap.event/v1`).
@@ -64,6 +64,18 @@ pub fn cost(content: &Cost) -> Document<'_, Cost> {
 
 pub fn scan(content: &Scan) -> Document<'_, Scan> {
     Document { schema: "kbootstrap.scan/v1", content }
+}
+
+pub fn volumes(rows: &[super::VolumeRow<'_>]) -> serde_json::Value {
+    serde_json::json!({"schema": "kbootstrap.volumes/v1", "claims": rows})
+}
+
+/// How many volumes each node has saved, or why it has failed.
+pub fn volume_backup(results: &[(&NodeName, Result<u64, String>)]) -> serde_json::Value {
+    let nodes = results.iter().map(
+        |(node, result)| serde_json::json!({"node": node, "saved": result.as_ref().ok(), "error": result.as_ref().err()}),
+    );
+    serde_json::json!({"schema": "kbootstrap.volume-backup/v1", "nodes": nodes.collect::<Vec<_>>()})
 }
 
 /// Adds the schema to an event.

@@ -120,6 +120,22 @@ groups:
           summary: "No control plane has the backup that was due {{ $value | humanizeDuration }} ago."
           runbook_url: << runbook ~ "backupoverdue" >>
 
+      - alert: VolumeBackupFailed
+        expr: max by (node) (kbootstrap_volume_backup_failed{job="node"}) == 1 unless on (node) node:maintenance
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup of a volume on {{ $labels.node }} failed."
+          runbook_url: << runbook ~ "volumebackupfailed" >>
+
+      - alert: VolumeBackupOverdue
+        expr: time() - max by (node) (kbootstrap_volume_backup_due_timestamp_seconds{job="node"}) > 6 * 3600
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.node }} hasn't finished the backup of its volumes that was due {{ $value | humanizeDuration }} ago."
+          runbook_url: << runbook ~ "volumebackupoverdue" >>
+
       # The share of space or of inodes, whichever is less. A device can be mounted in many places.
       - record: node_device:filesystem_free:ratio
         expr: |

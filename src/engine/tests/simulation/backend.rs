@@ -25,6 +25,10 @@ impl Backend for Shared {
         async { Ok(Vec::new()) }.boxed_local()
     }
 
+    fn claims<'a>(&'a self, _: &'a Desired, _: &'a Survey) -> Asking<'a, crate::model::volume::Claims> {
+        async { Ok(BTreeMap::new()) }.boxed_local()
+    }
+
     fn webhooks<'a>(&'a self, _: &'a Desired, _: &'a Survey) -> Asking<'a, BTreeMap<String, String>> {
         async { Ok(BTreeMap::new()) }.boxed_local()
     }

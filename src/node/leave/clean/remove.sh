@@ -5,7 +5,7 @@ kb_work=$(mktemp -d)
 trap 'rm -rf "$kb_work"' EXIT
 # One at a time, because systemd 255 stops none of several units if one has no file. kube-firewall closes its ports when it
 # stops.
-for kb_service in "$kb_virtual_ip" "$kb_unit" "$kb_timer" "$kb_backup_unit" "$kb_metrics" "$kb_firewall" "$kb_cri"; do
+for kb_service in "$kb_virtual_ip" "$kb_unit" $kb_backups "$kb_metrics" "$kb_firewall" "$kb_cri"; do
   systemctl stop "$kb_service" 2> /dev/null || :
   systemctl -q disable "$kb_service" 2> /dev/null || :
 done

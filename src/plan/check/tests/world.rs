@@ -203,7 +203,7 @@ impl World {
                 steps.retain(|step| match step.kind {
                     // Nothing was read for it, so its state is unknown.
                     StepKind::Action(Action::ImageMirrors) => random.random_bool(0.02),
-                    StepKind::Action(action) => action != Action::BackupSchedule,
+                    StepKind::Action(action) => !matches!(action, Action::BackupSchedule | Action::VolumeBackups),
                     StepKind::Service(_) | StepKind::Images(_) => random.random_bool(0.5),
                     StepKind::File(_) => random.random_bool(0.2),
                     _ => false,

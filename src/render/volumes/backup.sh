@@ -1,0 +1,91 @@
+# Backs up the volumes on this node. kube-volume-backup.service runs it, at the times of kube-volume-backup.timer.
+# With the argument `ended`, the script records how it ended.
+set -eu
+umask 077
+export LC_ALL=C
+kb_said=${kb_failure%/*}/said
+
+if [ "${1-}" = ended ]; then
+  [ "${SERVICE_RESULT-}" != success ] || exit 0
+  cat "$kb_said" >&2 2> /dev/null || :
+  kb_why=$(tail -n 5 "$kb_said" 2> /dev/null | tr -s '[:space:][:cntrl:]' ' ' | cut -c 1-600)
+  printf '%s %s\n' "$(date +%s)" "${kb_why:-it ended by ${SERVICE_RESULT-}}" > "$kb_failure"
+  cp "$kb_failure" "$kb_kept_failure" || :
+  exit 0
+fi
+
+kb_get() { kubectl --kubeconfig /etc/kubernetes/kubelet.conf --cache-dir "${kb_said%/*}" --request-timeout 60s get "$@"; }
+
+# kb_prepare POD: runs the command that this pod of $kb_namespace asks for, if any.
+kb_prepare() {
+  kb_field() { kb_get pod -n "$kb_namespace" "$1" -o "jsonpath={$2}"; }
+  kb_command=$(kb_field "$1" .metadata.annotations.kbootstrap/before-backup) || return
+  [ -n "$kb_command" ] || return 0
+  kb_container=$(kb_field "$1" .metadata.annotations.kbootstrap/before-backup-container) || return
+  [ -n "$kb_container" ] || kb_container=$(kb_field "$1" '.spec.containers[0].name') || return
+  kb_id=$(crictl ps -q --latest --state Running --label "io.kubernetes.pod.namespace=$kb_namespace" \
+    --label "io.kubernetes.pod.name=$1" --label "io.kubernetes.container.name=$kb_container") || return
+  kb_answer="its container $kb_container isn't running"
+  [ -n "$kb_id" ] && kb_answer=$(crictl --timeout 1h exec --sync --timeout 3600 "$kb_id" sh -c "$kb_command" 2>&1) && return
+  printf '%s: the command of pod %s failed: %s\n' "$kb_claim" "$1" "$(printf %s "$kb_answer" | tail -n 2)" >&2
+  return 1
+}
+
+# Saves one volume. If its pod can't prepare it, the backup could replace a good one, so there is none.
+kb_save() {
+  # From its parent, because restic refuses an empty snapshot, and stores nothing about the current folder.
+  { [ -d "$kb_path" ] && cd -- "${kb_path%/*}/"; } || {
+    echo "$kb_claim: its folder is missing; \`kbootstrap volume restore\` brings it back" >&2
+    return 1
+  }
+  kb_pods=$(kb_get pods -n "$kb_namespace" --field-selector "spec.nodeName=$kb_node,status.phase=Running" \
+    -o 'jsonpath={range .items[*]}{.metadata.name} {.spec.volumes[*].persistentVolumeClaim.claimName} {"\n"}{end}') || return
+  for kb_pod in $(printf '%s\n' "$kb_pods" | grep -F " $kb_name " | cut -d ' ' -f 1); do
+    kb_prepare "$kb_pod" || return
+  done
+  kb_tags="kbootstrap,claim=$kb_claim,node=$kb_node,capacity=$kb_capacity,class=$kb_class,access=$kb_access"
+  kb_tags="$kb_tags,reclaim=$kb_reclaim,kib=$(du -skx --apparent-size "$kb_path" 2> /dev/null | cut -f 1)"
+  kb_patiently backup --quiet --one-file-system --host "$kb_volume" --tag "$kb_tags" -- "${kb_path##*/}" && return
+  # Programs may delete files while they are saved.
+  if [ "$kb_status" = 3 ] && ! printf '%s\n' "$kb_answer" | grep '^error' | grep -qv 'no such file or directory'; then
+    return 0
+  fi
+  printf '%s: %s\n' "$kb_claim" "$(printf %s "$kb_answer" | tail -n 2)" >&2
+  return 1
+}
+
+# kb_tidy ARGUMENT…: runs restic, unless another node uses the repository. The last one to finish does this for all.
+kb_tidy() {
+  kb_unlocked "$@" || return 1
+  [ "$kb_status" = 0 ] && return
+  printf "can't delete old backups: %s\n" "$(printf %s "$kb_answer" | tail -n 2)" >&2
+  exit 1
+}
+
+exec 2> "$kb_said"
+kb_now=$(date +%s) kb_count=0 kb_result=0
+kb_list='{.status.phase} {.metadata.annotations.pv\.kubernetes\.io/provisioned-by}'
+kb_list="$kb_list {.spec.nodeAffinity.required.nodeSelectorTerms[*].matchExpressions[*].values[*]}"
+kb_list="$kb_list|{.metadata.name}|{.spec.claimRef.namespace}|{.spec.claimRef.name}|{.spec.capacity.storage}"
+kb_list="$kb_list|{.spec.storageClassName}|{.spec.accessModes[0]}|{.spec.persistentVolumeReclaimPolicy}|{.spec.local.path}"
+kb_get persistentvolumes -o "jsonpath={range .items[*]}$kb_list{\"\\n\"}{end}" > "${kb_said%/*}/volumes"
+while IFS='|' read -r kb_kind kb_volume kb_namespace kb_name kb_capacity kb_class kb_access kb_reclaim kb_path <&3; do
+  if [ "$kb_kind" != "Bound $kb_provisioner $kb_node" ] || [ -z "$kb_path" ]; then continue; fi
+  kb_claim=$kb_namespace/$kb_name
+  case " $kb_except " in *" $kb_namespace "* | *" $kb_claim "*) continue ;; esac
+  [ "$kb_count" != 0 ] || kb_open
+  kb_count=$((kb_count + 1))
+  (kb_save) || kb_result=1
+done 3< "${kb_said%/*}/volumes"
+
+# Each volume keeps its own newest backups, so a new and empty one never replaces those of a claim's earlier volume.
+# Freeing the space downloads data, so that happens once a day.
+kb_pruned=${kb_good%/*}/last-prune
+if [ "$kb_count" != 0 ] && kb_tidy forget --tag kbootstrap --group-by host --keep-last "$kb_keep" &&
+  [ -z "$(find "$kb_pruned" -mmin -1380 2> /dev/null)" ] && kb_tidy prune; then
+  touch "$kb_pruned"
+fi
+[ "$kb_result" = 0 ] || exit 1
+echo "$kb_now $kb_count" > "$kb_good.new"
+mv -T "$kb_good.new" "$kb_good"
+rm -f "$kb_failure" "$kb_kept_failure"

@@ -61,7 +61,7 @@ pub fn volume_keeps_its_data(lab: &Lab) {
 }
 
 /// The file on the database's volume, with a line for each start.
-fn starts(lab: &Lab) -> String {
+pub fn starts(lab: &Lab) -> String {
     let is_ready = || lab.kubectl("cp1", "-n store wait --for=condition=Ready pod/db-0 --timeout=5s").ok();
     until("the database is ready", Duration::from_secs(120), is_ready);
     lab.kubectl("cp1", "-n store exec db-0 -- cat /data/starts").success()

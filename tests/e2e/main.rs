@@ -53,12 +53,14 @@ mod schedule;
 mod secrets;
 mod secrets_at_rest;
 mod security;
+mod shared_storage;
 mod shop;
 mod signing_key;
 mod unknown;
 mod upgrade;
 mod vagrant;
 mod versions;
+mod volumes;
 mod witness;
 
 mod lab_cluster;

@@ -88,7 +88,7 @@ impl<'a> Backup<'a> {
 }
 
 /// The inventory without these nodes.
-fn without(inventory: &str, names: &[&str]) -> String {
+pub fn without(inventory: &str, names: &[&str]) -> String {
     let is_of = |table: &str, name: &&str| table.contains(&format!("name = \"{name}\""));
     let mut tables = inventory.split("[[node]]");
     let head = tables.next().into_iter();

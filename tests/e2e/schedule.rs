@@ -1,39 +1,12 @@
 //! Control planes take backups on a schedule, and these can restore the cluster. Failures are reported, and never delete
 //! older backups.
 
-use std::{
-    fs,
-    process::{Child, Stdio},
-    time::Duration,
-};
+use std::{fs, time::Duration};
 
-use crate::lab::{CONTROL_PLANES, Lab, asset, build_assets, until};
+use crate::lab::s3::{self, ADDRESS as S3, KEY};
+use crate::lab::{CONTROL_PLANES, Lab, until};
 
 const FOLDER: &str = "/var/lib/kbootstrap/backup/scheduled";
-
-const S3: &str = "10.77.0.1:9000";
-const KEY: [&str; 2] = ["KEYID", "se/cr+et-of-the-bucket"];
-
-/// An S3 server that accepts uploads signed with the key. It's stopped when dropped.
-struct S3Server(Child);
-
-impl S3Server {
-    fn start(lab: &Lab) -> Self {
-        let folder = lab.folder().join("objects");
-        fs::create_dir_all(&folder).expect("made");
-        build_assets(&["s3"]);
-        let mut command = lab.command(asset("s3", "s3"));
-        command.arg(S3).arg(&folder).args(KEY).stdout(Stdio::null());
-        Self(command.spawn().expect("it starts"))
-    }
-}
-
-impl Drop for S3Server {
-    fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
-}
 
 /// A cluster with scheduled backups, and the key that opens them.
 struct Scheduled {
@@ -49,14 +22,7 @@ impl Scheduled {
         let inventory = lab.inventory().display().to_string();
         let text = fs::read_to_string(&inventory).expect("an inventory");
         let table = format!("[backup]\nrecipients = [\"{recipient}\"]\nschedule = \"daily\" # by night\nkeep = 2\n");
-        let account = lab.folder().join("s3-account");
-        let [id, secret] = KEY;
-        let text_of_key = format!("[default]\naws_access_key_id = {id}\naws_secret_access_key = {secret}\n");
-        fs::write(&account, text_of_key).expect("written");
-        let table = format!(
-            "{table}[backup.s3]\nendpoint = \"http://{S3}\"\nbucket = \"backups\"\nprefix = \"lab/\"\ncredentials = \"{}\"\n",
-            account.display()
-        );
+        let ([_, secret], table) = (KEY, table + &s3::table(&lab));
         fs::write(&inventory, format!("{text}\n{table}")).expect("written");
         let up = lab.kbootstrap(&["up", &inventory, "--yes", "-vv"]);
         assert!(up.ok(), "{up}");
@@ -132,7 +98,7 @@ impl Scheduled {
         assert!(self.take("cp1"));
         self.assert_failure_reported("cp1", "could not be uploaded to http://10.77.0.1:9000");
         assert!(self.uploaded("cp1").is_empty());
-        let server = S3Server::start(&self.lab);
+        let server = s3::Server::for_uploads(&self.lab);
         until("it is sent", Duration::from_secs(30), || self.take("cp1") && !self.uploaded("cp1").is_empty());
         self.wait_until_healthy();
         let kept = self.archives("cp1");

@@ -4,7 +4,7 @@ use crate::lab::{Lab, Shape, Stages, members::Members};
 use crate::restore::Backup;
 use crate::{
     autoscale, catalogue, certs, charts, convert, etcd_faults, half_done, maintenance, old_etcd, own_network, platform,
-    policies, refusals, rotate_ca, secrets, secrets_at_rest, witness,
+    policies, refusals, rotate_ca, secrets, secrets_at_rest, shared_storage, volumes::Volumes, witness,
 };
 
 /// It begins with the oldest containerd, and with an image of etcd that has no etcdutl.
@@ -80,6 +80,23 @@ fn pool_and_policies() {
         .stage("allowed registries", || policies::other_images_are_refused(lab))
         .stage("isolated namespaces", || policies::traffic_is_denied_by_default(lab))
         .stage("machines are created and deleted", || autoscale::no_machine_is_leaked(lab))
+        .end();
+}
+
+/// w2 is for the restored cluster.
+#[test]
+fn volumes_and_their_backups() {
+    let lab = &Lab::beside_another("volumes", Shape::of(1, 2));
+    let volumes = Volumes::on(lab);
+    Stages::on("volumes")
+        .stage("up", || volumes.up_creates_the_repository())
+        .stage("volume backup", || volumes.failures_are_reported_and_old_backups_go())
+        .stage("volume restore", || volumes.a_mistake_is_undone())
+        .stage("a deleted namespace", || volumes.a_deleted_namespace_comes_back())
+        .stage("all machines are wiped", || volumes.all_machines_are_wiped())
+        .stage("backups are turned off", || volumes.nothing_is_left())
+        .stage("node fence", || shared_storage::fence_frees_a_pod(lab, "w2"))
+        .stage("a drain waits for the storage", || shared_storage::drain_waits(lab, "w2"))
         .end();
 }
 

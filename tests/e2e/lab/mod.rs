@@ -23,6 +23,7 @@ pub mod probe;
 mod record;
 pub mod released;
 pub mod running;
+pub mod s3;
 mod signing_key;
 mod stages;
 mod turn;

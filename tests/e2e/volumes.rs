@@ -13,7 +13,6 @@ use crate::restore::without;
 
 const CLAIM: &str = "store/data-db-0";
 const MINUTES: Duration = Duration::from_secs(180);
-const STORE: &str = include_str!("catalogue/store.yaml");
 
 pub struct Volumes<'a> {
     lab: &'a Lab,
@@ -25,6 +24,12 @@ pub struct Volumes<'a> {
 impl<'a> Volumes<'a> {
     pub fn on(lab: &'a Lab) -> Self {
         Self { lab, whole: fs::read_to_string(lab.inventory()).expect("an inventory"), _bucket: s3::Server::whole(lab) }
+    }
+
+    /// The kubelet would otherwise set modes and owners at each start.
+    fn start_database(&self) {
+        let policy = "fsGroupChangePolicy: OnRootMismatch, fsGroup:";
+        self.lab.apply(&include_str!("catalogue/store.yaml").replace("fsGroup:", policy)).success();
     }
 
     fn db(&self, command: &str) -> String {
@@ -76,7 +81,7 @@ impl<'a> Volumes<'a> {
 
     pub fn failures_are_reported_and_old_backups_go(&self) {
         let lab = self.lab;
-        lab.apply(STORE).success();
+        self.start_database();
         starts(lab);
         self.db("head -c 20000000 /dev/urandom > /data/rows && chmod 640 /data/rows && mkdir -m 700 /data/empty");
         self.annotate("echo \"no dump\" >&2; exit 1");
@@ -107,7 +112,7 @@ impl<'a> Volumes<'a> {
         until("it's unmounted", MINUTES, || lab.kb(&format!("{restore} --plan")).ok());
         assert!(lab.kb(&restore).failure(2).contains("--yes"));
         lab.kb(&format!("{restore} --yes")).success();
-        lab.apply(STORE).success();
+        self.start_database();
         assert_eq!(self.checksum(), self.saved_checksum());
         assert_eq!(lab.root("w1", "cat /var/lib/local-storage/*.replaced-*/rows"), "wrong");
         lab.kb("volume backup").success();
@@ -119,7 +124,7 @@ impl<'a> Volumes<'a> {
         until("the volume is gone", MINUTES, || lab.kubectl("cp1", "get pv -o name").success().is_empty());
         assert_eq!(self.listed()["state"], "deleted");
         lab.kb(&format!("volume restore {CLAIM}")).success();
-        lab.apply(STORE).success();
+        self.start_database();
         assert_eq!(self.checksum(), self.saved_checksum());
         lab.kb("volume backup").success();
     }

@@ -44,8 +44,9 @@ kb_save() {
     kb_prepare "$kb_pod" || return
   done
   kb_tags="kbootstrap,claim=$kb_claim,node=$kb_node,capacity=$kb_capacity,class=$kb_class,access=$kb_access"
-  kb_tags="$kb_tags,reclaim=$kb_reclaim,kib=$(du -skx --apparent-size "$kb_path" 2> /dev/null | cut -f 1)"
-  kb_patiently backup --quiet --one-file-system --host "$kb_volume" --tag "$kb_tags" -- "${kb_path##*/}" && return
+  kb_tags="$kb_tags,reclaim=$kb_reclaim,kib=$(du -sk --apparent-size "$kb_path" 2> /dev/null | cut -f 1)"
+  # Not --one-file-system: on overlays and on subvolumes of btrfs, it leaves out files without a word.
+  kb_patiently backup --quiet --host "$kb_volume" --tag "$kb_tags" -- "${kb_path##*/}" && return
   # Programs may delete files while they are saved.
   if [ "$kb_status" = 3 ] && ! printf '%s\n' "$kb_answer" | grep '^error' | grep -qv 'no such file or directory'; then
     return 0

@@ -66,9 +66,11 @@ fn quiet_keeps_results_and_errors() {
 }
 
 #[test]
-fn the_example_inventory_is_valid() {
-    let shown = run(&["check", "../../../inventory/full.toml"]);
-    assert!(shown.starts_with("exit 0\n"), "{shown}");
+fn the_example_inventories_are_valid() {
+    for file in ["../../../inventory/full.toml", "../../../inventory/production.toml"] {
+        let shown = run(&["check", file]);
+        assert!(shown.starts_with("exit 0\n"), "{shown}");
+    }
 }
 
 /// `full.toml` must list every key with its class and default, and be valid.

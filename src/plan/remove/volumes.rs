@@ -35,7 +35,12 @@ pub(super) fn notice(view: &View<'_>) -> Option<Notice> {
         true => format!("the data of these volumes is lost with {name}: {volumes}"),
         false => format!("the data of these volumes stays on the disks of {name}'s machine: {volumes}"),
     };
-    let hint = "unless the node joins again with the same disks, delete these volumes and their claims: until then, their \
-                pods can't start";
+    let hint = match view.leaving.input.spec.backup.volumes {
+        Some(_) => "afterwards, run `kbootstrap volume restore`: until then, their pods can't start",
+        None => {
+            "unless the node joins again with the same disks, delete these volumes and their claims: until then, their pods \
+             can't start"
+        }
+    };
     Some(Notice { node: None, text, hint: Some(hint.to_owned()) })
 }

@@ -128,7 +128,7 @@ mod tests {
     /// A key that is read but not listed would have no class, and changing it would silently do nothing.
     #[test]
     fn every_key_that_is_read_is_listed() {
-        let tables = "[cluster.endpoint]\nkind = \"external\"\n[ssh]\n[repository]\n[proxy]\nno-proxy = []\n[images]\n[runtime]\n[network]\n[coredns]\n[drain]\n[firewall]\n[time]\n[etcd]\n[backup.s3]\nregion = \"x\"\n[encryption]\n[security]\n[oidc]\nca = \"x\"\n[authorization]\nca = \"x\"\n[override]\n[[platform.manifests]]\nname = \"x\"\n[[node]]\nssh = {}\n[[pool]]\n";
+        let tables = "[cluster.endpoint]\nkind = \"external\"\n[ssh]\n[repository]\n[proxy]\nno-proxy = []\n[images]\n[runtime]\n[network]\n[coredns]\n[drain.wait]\nfield = \"x\"\n[backup.volumes]\nkeep = 1\n[firewall]\n[time]\n[etcd]\n[backup.s3]\nregion = \"x\"\n[encryption]\n[security]\n[oidc]\nca = \"x\"\n[authorization]\nca = \"x\"\n[override]\n[[platform.manifests]]\nname = \"x\"\n[[node]]\nssh = {}\n[[pool]]\n";
         let document = Document::parse(tables);
         read::inventory(&document, &Places::default());
         let asked = document.asked();

@@ -60,7 +60,6 @@ macro_rules! names {
 names! {
     AddonImages, "addon-images", Images, "The images of kube-proxy and CoreDNS.";
     AptProxy, "apt-proxy", Text, "The proxy for apt; no file without a proxy.";
-    VolumeBackupPackages, "volume-backup-packages", Packages, "restic; empty without `[backup.volumes]`.";
     BackupPackages, "backup-packages", Packages, "The tool that encrypts scheduled backups; empty without a backup schedule.";
     BasePackages, "base-packages", Packages, "Tools that kubelet, kubeadm and kbootstrap need.";
     ClusterCa, "cluster-ca", Text, "The cluster's CA certificate; known once it is created.";
@@ -87,6 +86,7 @@ names! {
     RegistryUrls, "registry-urls", Urls, "URLs of the registries that the images come from.";
     RuntimePackages, "runtime-packages", Packages, "The container runtime.";
     TimePackages, "time-packages", Packages, "A time daemon; empty with `manage = false` in [time].";
+    VolumeBackupPackages, "volume-backup-packages", Packages, "restic; empty without `[backup.volumes]`.";
 }
 
 #[cfg(test)]

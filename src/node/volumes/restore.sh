@@ -30,8 +30,8 @@ if [ $# != 1 ] || [ -h "$1" ] || [ ! -d "$1" ]; then
   echo "backup $kb_snapshot isn't a single folder" >&2
   exit 1
 fi
-sync -f "$1"
+find "$1" \( -type f -o -type d \) -exec sync -d {} +
 kb_check
 [ ! -e "$kb_path" ] || mv -T "$kb_path" "$kb_path.replaced-$(date -u +%Y%m%dT%H%M%SZ)"
 mv -T "$1" "$kb_path"
-sync "${kb_path%/*}/"
+sync -d "${kb_path%/*}/"

@@ -48,7 +48,9 @@ fn every_component_is_valid_and_lists_its_images() {
     let spec = spec(EVERYTHING);
     assert_eq!(sets(&spec).len(), catalogue::all().len());
     for (offer, component) in catalogue::all().iter().zip(&spec.components) {
-        assert!(!read(&[render(&offer.by_default(), None)], &spec)[0].objects.is_empty(), "{}", offer.name);
+        let has_steps = crate::model::component::files::text(&format!("{}/steps.toml", offer.name)).is_some();
+        let has_objects = !read(&[render(&offer.by_default(), None)], &spec)[0].objects.is_empty();
+        assert!(has_objects || has_steps, "{}", offer.name);
         assert!(
             component.settings.iter().all(|(name, value)| !value.is_null()
                 || offer.ignores(name, component)

@@ -104,7 +104,7 @@ fn with_backups(inventory: &InventoryOption) -> Result<Machines, Failure> {
     }
     Err(Error::new("use backups of volumes")
         .cause(format!("{} has no [backup.volumes]", machines.inventory.display()))
-        .hint("add it with `password = \"volumes.key\"`, a file that `openssl rand -hex 32` fills. Then run `kbootstrap up`")
+        .hint("add it with `password-file = \"volumes.key\"`, a file that `openssl rand -hex 32` fills. Then run `kbootstrap up`")
         .exit(ExitStatus::Usage)
         .into())
 }

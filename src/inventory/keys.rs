@@ -117,7 +117,7 @@ pub const KEYS: &[Key] = &[
     key("backup.s3.region", Live, "us-east-1", "region of the bucket"),
     key("backup.s3.prefix", Live, "none", "prefix of the object names, followed by NODE/ARCHIVE"),
     key("backup.s3.credentials", Live, "none", "file with the access key, in the format of the AWS CLI"),
-    key("backup.volumes.password", Live, "none", "file with the password that encrypts backups of volumes; turns them on"),
+    key("backup.volumes.password-file", Live, "none", "file with the password that encrypts backups of volumes; turns them on"),
     key("backup.volumes.credentials", Live, "that of [backup.s3]", "file with the access key for them, which all nodes get"),
     key("backup.volumes.schedule", Live, "that of [backup]", "when nodes back up their volumes"),
     key("backup.volumes.keep", Live, "that of [backup]", "how many backups of each volume are kept"),

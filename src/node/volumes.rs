@@ -40,7 +40,7 @@ pub fn judge(context: &Context<'_>) -> Verdict {
         what: "password for backups of volumes",
         from: &wanted.keys.password,
         digest: wanted.digests[0].as_ref(),
-        hint: "`password` under [backup.volumes] must name a file with one line of at least 16 characters",
+        hint: "`password-file` under [backup.volumes] must name a file with one line of at least 16 characters",
         input: (Late::VolumeKeys, "volumes/password"),
     };
     let key = Key::s3(KEY_PATH, &wanted.keys.credentials, wanted.digests[1].as_ref(), Late::VolumeKeys, "volumes/s3");

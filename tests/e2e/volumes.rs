@@ -62,7 +62,7 @@ impl<'a> Volumes<'a> {
         fs::write(lab.folder().join("volumes.key"), format!("{password}\r\n")).expect("written");
         let tables = format!(
             "[platform]\nlocal-storage = true\n[backup]\nrecipients = ['{recipient}']\nschedule = 'yearly'\n{}\
-             [backup.volumes]\npassword = 'volumes.key'\nkeep = 2\n",
+             [backup.volumes]\npassword-file = 'volumes.key'\nkeep = 2\n",
             s3::table(lab)
         );
         lab.edit_inventory(|text| without(text, &["w2"]).replacen("[[node]]", &format!("{tables}[[node]]"), 1));
@@ -158,7 +158,7 @@ impl<'a> Volumes<'a> {
         let lab = self.lab;
         lab.kubectl("cp1", "delete namespace store").success();
         until("the folder is gone", MINUTES, || !lab.ssh("w2", "ls -d /var/lib/local-storage/*-db-0").ok());
-        lab.edit_inventory(|text| text.replace("[backup.volumes]\npassword = 'volumes.key'\nkeep = 2\n", ""));
+        lab.edit_inventory(|text| text.replace("[backup.volumes]\npassword-file = 'volumes.key'\nkeep = 2\n", ""));
         up(lab, &["--prune"]);
         let left = "ls /etc/kbootstrap/vol* /var/lib/kbootstrap/volumes/s3 /etc/systemd/system/kube-volume* || :";
         assert_eq!(lab.root("w2", left), "");

@@ -25,7 +25,7 @@ mod tests {
     fn mistakes_are_refused() {
         for (old, new, why) in [
             ("local-storage = true", "", "add `local-storage = true`"),
-            ("password = '/p'", "keep = 1", "openssl rand"),
+            ("password-file = '/p'", "keep = 1", "openssl rand"),
             ("'kube-logs'", "'a/b/c'", "NAMESPACE/NAME"),
             ("s3 = {", "# {", "need a bucket"),
         ] {

@@ -13,7 +13,7 @@ recipients = ['age1example0example0example0example0example0example0qqqq4ds6jr']
 schedule = 'daily'
 s3 = { endpoint = 'https://s3.example.com', bucket = 'b', credentials = '/c' }
 [backup.volumes]
-password = '/p'
+password-file = '/p'
 except = ['kube-logs']
 [platform]
 local-storage = true

@@ -55,7 +55,10 @@ pub struct Folders {
 /// Lists what is in these folders. `restic` is the program for backups.
 pub fn read_folders(parents: &BTreeSet<&str>, restic: &str) -> Read {
     let list = shell::file(include_str!("volumes/folders.sh"), &[("kb_restic", &restic)]);
-    Read::Command { id: FOLDERS.to_owned(), script: shell::function("kb_list", &list) + &format!("kb_list {}", shell::words(parents)) }
+    Read::Command {
+        id: FOLDERS.to_owned(),
+        script: shell::function("kb_list", &list) + &format!("kb_list {}", shell::words(parents)),
+    }
 }
 
 /// `None` if they couldn't be listed.

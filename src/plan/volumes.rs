@@ -62,20 +62,23 @@ fn locals(claims: &Claims) -> impl Iterator<Item = (&Claim, &Volume)> {
     })
 }
 
-/// If claims are named, a problem with one stops all. Otherwise the other volumes are restored.
+/// A problem with a named claim stops all. Without names, the other volumes are restored.
+///
+/// Volumes get their nodes first. Their pods then wait for the folders, and so does the next run if this one is interrupted.
 pub fn build(restoring: &Restoring<'_>) -> Plan {
     let named: BTreeSet<&Claim> = restoring.wanted.claims.iter().collect();
-    let (mut plan, mut changes) = (Plan::default(), BTreeMap::<NodeName, Change>::new());
+    let (mut plan, mut changes) = (Plan::default(), BTreeMap::<NodeName, [Change; 2]>::new());
     let mut planner = Planner::new(restoring);
     let mut refused = Vec::new();
     for claim in if named.is_empty() { restoring.claims.keys().collect() } else { named.clone() } {
         match planner.claim(claim, !named.is_empty()) {
             Ok(None) => {}
-            Ok(Some((node, change))) => {
-                let all = changes.entry(node).or_default();
-                all.diff.extend(change.diff);
-                all.ops.extend(change.ops);
-                all.disrupts = all.disrupts.take().or(change.disrupts);
+            Ok(Some((node, own))) => {
+                for (all, change) in changes.entry(node).or_default().iter_mut().zip(own) {
+                    all.diff.extend(change.diff);
+                    all.ops.extend(change.ops);
+                    all.disrupts = all.disrupts.take().or(change.disrupts);
+                }
             }
             Err(Refusal { reason, hint, .. }) if named.is_empty() => {
                 if restoring.input.spec.backup.volumes.as_ref().is_some_and(|it| it.covers(claim)) {
@@ -86,9 +89,12 @@ pub fn build(restoring: &Restoring<'_>) -> Plan {
             Err(Refusal { reason, hint, .. }) => refused.push(op::refused(format!("{claim}: {reason}"), hint)),
         }
     }
-    let chain =
-        |owner, verdict| Chain { owner, items: vec![item("volume.restore", "volumes have their data", verdict)] };
-    plan.chains = changes.into_iter().map(|(node, all)| chain(Owner::Node(node), Verdict::Change(all))).collect();
+    for (node, changes) in changes {
+        let steps = [("volume.place", "its volumes exist"), ("volume.restore", "they have their data")];
+        let due = steps.into_iter().zip(changes).filter(|(_, change)| !change.ops.is_empty());
+        let items = due.map(|((step, title), change)| item(step, title, Verdict::Change(change))).collect();
+        plan.chains.push(Chain { owner: Owner::Node(node), items });
+    }
     let items = refused.into_iter().map(|verdict| item("volume.preflight", "it can be restored", verdict));
     plan.chains.push(Chain { owner: Owner::Cluster, items: items.collect() });
     plan
@@ -115,7 +121,7 @@ impl<'a> Planner<'a> {
         Self { of, folders: folders.collect(), heirs: heirs.filter(|(old, new)| old != new).collect() }
     }
 
-    fn claim(&mut self, claim: &Claim, is_named: bool) -> Result<Option<(NodeName, Change)>, Refusal> {
+    fn claim(&mut self, claim: &Claim, is_named: bool) -> Result<Option<(NodeName, [Change; 2])>, Refusal> {
         let (old, name) = match self.of.claims.get(claim) {
             Some(Backing::Local(volume)) => (Some(volume), Some(&volume.name)),
             Some(Backing::Missing(name)) => (None, Some(name)),
@@ -161,12 +167,23 @@ impl<'a> Planner<'a> {
         Ok(Some((volume.node, change)))
     }
 
-    fn change(&self, claim: &Claim, volume: &Volume, snapshot: &Snapshot, is_new: bool) -> Result<Change, Refusal> {
+    /// The changes in the API and on the node.
+    fn change(
+        &self,
+        claim: &Claim,
+        volume: &Volume,
+        snapshot: &Snapshot,
+        is_new: bool,
+    ) -> Result<[Change; 2], Refusal> {
         let folders = self.folders(&volume.node)?;
         if !folders.has_restic {
             return Err(Refusal::new(format!("{} can't read backups yet", volume.node), "run `kbootstrap up` first"));
         }
         let replaces = folders.paths.contains(&volume.path);
+        if replaces && is_new {
+            let reason = format!("{} has an old folder {}, which its pod would use", volume.node, volume.path);
+            return Err(Refusal::new(reason, "move it away, or choose another node with --to"));
+        }
         let (sign, time) = (if replaces { '~' } else { '+' }, moment_text(snapshot.at));
         let mut change = Change {
             diff: vec![format!("{sign} {claim}: backup {} of {time}, from {}", snapshot.id, snapshot.node)],
@@ -174,12 +191,13 @@ impl<'a> Planner<'a> {
             disrupts: replaces.then(|| "the data of volumes is replaced; the old folders stay beside them".to_owned()),
         };
         change.diff.extend(replaces.then(|| format!("  its data is moved to {}.replaced-TIME", volume.path)));
+        let mut place = Change::default();
         if is_new {
-            change.diff.push(format!("  + PersistentVolume/{} in {}", volume.name, volume.path));
+            place.diff.push(format!("+ PersistentVolume/{} for {claim}, in {}", volume.name, volume.path));
             let call = ClusterOp::PlaceVolume { claim: claim.clone(), volume: volume.clone() };
-            change.ops.push(op::cluster("volume.place", format!("create the volume of {claim}"), call, 120));
+            place.ops.push(op::cluster("volume.place", format!("create the volume of {claim}"), call, 120));
         }
-        Ok(change)
+        Ok([place, change])
     }
 
     fn folders(&self, node: &NodeName) -> Result<&Folders, Refusal> {

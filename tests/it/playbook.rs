@@ -24,7 +24,10 @@ fn show_the_source() {
     let shown = run(&["playbook", "show", "--source"]);
     let text = shown.strip_prefix("exit 0\n--- stdout\n").expect("a text");
     let read = |file| std::fs::read_to_string(folder().join("../../playbooks").join(file)).expect(file);
-    assert_eq!(text, ["up.toml", "platform/monitoring/steps.toml", "platform/shared-storage/steps.toml"].map(read).concat());
+    assert_eq!(
+        text,
+        ["up.toml", "platform/monitoring/steps.toml", "platform/shared-storage/steps.toml"].map(read).concat()
+    );
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Creates the PersistentVolume of a restored folder. The node of a volume can't be changed, so an old one is replaced.
+//! Creates the PersistentVolume for a folder that will be restored. The node of a volume can't be changed, so an old one is replaced.
 
 use ::kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams, Preconditions};
 use ::kube::{Client, ResourceExt};

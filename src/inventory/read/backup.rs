@@ -59,7 +59,8 @@ fn s3(mut table: Table<'_>, places: &Places) -> S3 {
 
 /// `[backup.volumes]`
 fn volumes(mut table: Table<'_>, places: &Places) -> At<Volumes> {
-    table.need("password-file", "`password-file = \"volumes.key\"`, a file that you create with `openssl rand -hex 32`");
+    table
+        .need("password-file", "`password-file = \"volumes.key\"`, a file that you create with `openssl rand -hex 32`");
     let value = Volumes {
         password: path(&mut table, "password-file", places),
         credentials: path(&mut table, "credentials", places),

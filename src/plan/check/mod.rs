@@ -33,6 +33,8 @@ pub enum Fault {
     NoTurn(Place),
     #[error("{1} could run during the turn of {0}")]
     OutOfTurn(Place, Place),
+    #[error("{0} has both scripts for a node and other ops")]
+    Mixed(Place),
 }
 
 /// An item of a plan.
@@ -89,6 +91,10 @@ fn check_gates(plan: &Plan) -> Result<(), Fault> {
             }
             if item.turn.is_none() && item.has(Impact::NeedsTurn) {
                 return Err(Fault::NoTurn(place()));
+            }
+            let scripts = item.verdict.ops().iter().filter(|op| matches!(op.work, Work::Node { .. })).count();
+            if scripts != 0 && scripts != item.verdict.ops().len() {
+                return Err(Fault::Mixed(place()));
             }
         }
     }

@@ -79,6 +79,7 @@ impl World {
     /// The ops, as `NODE KIND CLAIM`.
     fn ops(&self, named: &[&str]) -> Vec<String> {
         let plan = self.plan(named);
+        crate::plan::check::check(&plan).unwrap();
         let ops = plan.items().flat_map(|(owner, item)| item.verdict.ops().iter().map(move |op| (owner, op)));
         ops.map(|(owner, op)| format!("{owner} {} {}", &op.kind[7..], op.what.rsplit('/').next().unwrap())).collect()
     }
@@ -118,7 +119,7 @@ fn the_data_of_another_volume_must_be_asked_for() {
     world.back_up("a", "earlier", "w2", 7);
     assert_eq!(
         (world.ops(&[]).len(), world.ops(&["a"])),
-        (0, vec!["w2 restore a".to_owned(), "w2 place a".to_owned()])
+        (0, vec!["w2 place a".to_owned(), "w2 restore a".to_owned()])
     );
     world.put("a", "w1");
     assert!(world.ops(&[]).is_empty() && world.plan(&[]).notices[0].text.contains("of an earlier volume"));

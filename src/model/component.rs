@@ -19,6 +19,11 @@ pub const MONITORING: &str = "monitoring";
 pub const LOGS: &str = "logs";
 pub const LOCAL_STORAGE: &str = "local-storage";
 
+/// Whether a namespace belongs to Kubernetes, to kbootstrap or to a component. `policies` has the same list.
+pub fn is_own_namespace(name: &str) -> bool {
+    ["kube-", "kbootstrap-"].iter().any(|it| name.starts_with(it)) || ["argocd", "metallb-system"].contains(&name)
+}
+
 /// A component with the settings of the inventory.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Component {

@@ -10,6 +10,7 @@ use serde_json::Value as Json;
 use super::git::{self, Protocol};
 use crate::diag::{suggestion, toml::Value};
 use crate::inventory::{Places, read::paths};
+use crate::model::component::is_own_namespace;
 use crate::model::component::{Component, Content, SecretFile};
 use crate::model::invalid::Invalid;
 use crate::model::name::{DnsName, Email, Host, Namespace};
@@ -215,11 +216,8 @@ fn is<T: FromStr<Err = Invalid>>(text: &str) -> Result<(), Invalid> {
     text.parse::<T>().map(drop)
 }
 
-/// `policies` has the same list.
 fn own_namespace(text: &str) -> Result<(), Invalid> {
-    let is_ours =
-        ["kube-", "kbootstrap-"].iter().any(|it| text.starts_with(it)) || ["argocd", "metallb-system"].contains(&text);
-    if is_ours {
+    if is_own_namespace(text) {
         return Err(
             Invalid::new(format!("policies never apply to {text}, so that repairs always work")).hint("remove it")
         );

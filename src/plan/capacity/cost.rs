@@ -7,6 +7,7 @@ use serde::Serialize;
 use super::rooms::{self, Room};
 use crate::model::{
     cluster::ClusterSpec,
+    component::is_own_namespace,
     load::{History, Load, Pod, Size, Usage},
     node::NodeSpec,
     price::Price,
@@ -136,7 +137,7 @@ fn weight(size: Size) -> f64 {
 /// The largest savings come first. Users can't change the requests in Kubernetes' and kbootstrap's namespaces.
 fn advice(load: &Load, history: &History) -> Vec<Advice> {
     let mut all: BTreeMap<_, Advice> = BTreeMap::new();
-    for pod in load.pods.iter().filter(|pod| pod.node.is_some() && !pod.namespace.starts_with("kube-")) {
+    for pod in load.pods.iter().filter(|pod| pod.node.is_some() && !is_own_namespace(&pod.namespace)) {
         for container in &pod.containers {
             let key = (pod.namespace.clone(), pod.workload.clone(), container.name.clone());
             let Some(needed) = history.get(&key) else { continue };

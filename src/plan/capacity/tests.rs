@@ -246,6 +246,16 @@ fn a_pod_pays_its_share_of_its_node() {
     assert!(cost.could_go.is_empty());
 }
 
+#[test]
+fn components_get_no_advice() {
+    for (namespace, suggestions) in [("shop", 1), ("kube-system", 0), ("argocd", 0), ("metallb-system", 0)] {
+        let mut world = World::new(0, "");
+        world.pod("w1", 1000).namespace = namespace.into();
+        let history = [((namespace.into(), "Deployment/web".into(), "main".into()), Size::default())].into();
+        assert_eq!(cost(&world.spec, &world.load, None, Some(&history)).requests.unwrap().len(), suggestions);
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 64, rng_seed: prop::test_runner::RngSeed::Fixed(38), ..ProptestConfig::default() })]
 

@@ -1,6 +1,7 @@
 //! The taints that a node registers with.
 
 use crate::model::cluster::{ClusterSpec, SecurityProfile};
+use crate::model::label::TaintEffect;
 use crate::model::node::NodeSpec;
 use crate::model::op::NodeTaint;
 
@@ -12,7 +13,7 @@ const WITNESS: &str = "etcd-witness";
 
 /// All taints of a node in the wanted cluster.
 ///
-/// Control planes keep kubeadm's taint as long as there is a worker. Without workers, pods must be able to run on control
+/// Control planes keep kubeadm's taint as long as there is a lasting worker. Without one, pods must be able to run on control
 /// planes. When a worker is added later, new control planes register with the taint, and the step for labels and taints adds it
 /// to the others.
 ///
@@ -21,7 +22,7 @@ const WITNESS: &str = "etcd-witness";
 pub fn of(spec: &ClusterSpec, node: &NodeSpec) -> Vec<NodeTaint> {
     let no_schedule = |key: &str| NodeTaint { key: key.to_owned(), value: None, effect: "NoSchedule".to_owned() };
     let mut taints = Vec::new();
-    if node.is_control_plane() && spec.workers().next().is_some() {
+    if node.is_control_plane() && spec.workers().any(|worker| is_lasting(spec, worker)) {
         taints.push(no_schedule(CONTROL_PLANE));
     }
     let is_witness = spec.witness.as_ref() == Some(&node.name);
@@ -40,6 +41,12 @@ pub fn of(spec: &ClusterSpec, node: &NodeSpec) -> Vec<NodeTaint> {
         taints.push(taint);
     }
     taints
+}
+
+/// A pool can only take over from the control planes if it always has a node for ordinary pods.
+fn is_lasting(spec: &ClusterSpec, worker: &NodeSpec) -> bool {
+    let pool = worker.pool.as_ref().and_then(|name| spec.pool(name));
+    pool.is_none_or(|pool| pool.min > 0 && pool.taints.iter().all(|it| it.effect == TaintEffect::PreferNoSchedule))
 }
 
 #[cfg(test)]

@@ -232,6 +232,15 @@ fn machines_in_use_are_never_deleted() {
 }
 
 #[test]
+fn only_a_lasting_pool_taints_the_control_planes() {
+    for (pool, taints) in [("", 0), ("min = 1", 1), ("min = 1\ntaints = ['gpu:NoSchedule']", 0)] {
+        let mut spec = World::new(1, pool).spec;
+        spec.nodes.retain(|node| node.name.as_str() != "w1");
+        assert_eq!(taints::of(&spec, &spec.nodes[0]).len(), taints, "{pool}");
+    }
+}
+
+#[test]
 fn a_pod_pays_its_share_of_its_node() {
     let mut world = World::new(0, "");
     world.pod("w1", 1000).requests.size.memory = 4 * GIB;

@@ -281,6 +281,18 @@ impl Cause {
         }
     }
 
+    /// Whether the host, or a jump host, has answered with a key that isn't trusted.
+    pub fn is_host_key(&self) -> bool {
+        match self {
+            Self::Jump { cause, .. } => cause.is_host_key(),
+            Self::HostKeyUnknown { .. }
+            | Self::HostKeyUncertified { .. }
+            | Self::HostKeyChanged { .. }
+            | Self::HostKeyRevoked { .. } => true,
+            _ => false,
+        }
+    }
+
     fn remedy(&self) -> Option<Remedy> {
         match self {
             Self::Jump { cause, .. } => cause.remedy(),
@@ -346,5 +358,18 @@ fn list(tried: &[String]) -> String {
     match tried {
         [] => String::from("no key was found"),
         tried => tried.join("; "),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn host_keys_differ_from_failures_of_a_booting_machine() {
+        let (host, fingerprint, algorithm, known_at, keyscan) = Default::default();
+        let changed = Cause::HostKeyChanged { host, fingerprint, algorithm, known_at, keyscan };
+        assert!(Cause::Jump { address: String::new(), cause: Box::new(changed) }.is_host_key());
+        assert!(!Cause::Auth { user: String::new(), tried: Vec::new(), cut_off: false }.is_host_key());
     }
 }

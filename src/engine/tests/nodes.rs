@@ -4,11 +4,12 @@ use super::simulation::{SPARE, Simulation};
 use crate::{
     engine::{
         Failure, Mode, Session,
-        workflows::{remove::Remove, replace::Replace, up},
+        workflows::{add, remove::Remove, replace::Replace, up},
     },
     error::ExitStatus,
     model::{drain::NodePod, name::NodeName, rolling::RollTerms},
     plan::remove::Terms,
+    playbook,
 };
 
 fn name(text: &str) -> NodeName {
@@ -35,6 +36,17 @@ async fn replace(cluster: &Simulation, session: Session<'_>, node: &str, with: &
 
 fn address(cluster: &Simulation, node: &str) -> Option<String> {
     cluster.spec().node(&name(node)).map(|node| node.address.to_string())
+}
+
+#[tokio::test(start_paused = true)]
+async fn pending_changes_are_found_without_a_new_machine() {
+    let mut cluster = Simulation::new();
+    add::check_cluster(cluster.means.desired(cluster.spec())).await.unwrap();
+    // The simulated API has none of its objects.
+    let network = playbook::builtin().steps.into_iter().filter(|step| step.id.as_str() == "cluster.network");
+    cluster.means.playbook.steps.extend(network);
+    let refused = add::check_cluster(cluster.means.desired(cluster.spec())).await.unwrap_err().report();
+    assert!(refused.contains("make them first: kbootstrap up"), "{refused}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,7 +1,7 @@
 //! `node add`: joins new machines to a running cluster, and adds them to its inventory.
 
 use crate::{
-    engine::{Change, Desired, Failure, Session, Survey, Workflow},
+    engine::{Change, Connections, Desired, Failure, Keep, Session, Survey, Workflow, ending::has_refusals},
     error::{Error, ExitStatus},
     inventory::{Draft, NewNode},
     model::{
@@ -34,6 +34,19 @@ impl Add<'_> {
         desired.scope = Scope::around(&desired.spec, &nodes, Move::Join);
         session.run(&desired, &mut self).await
     }
+}
+
+/// Checks whether the cluster would accept new workers, before there are machines for them.
+///
+/// # Errors
+/// It needs `up` first, or a newer kbootstrap.
+pub async fn check_cluster(mut desired: Desired) -> Result<(), Error> {
+    desired.scope = Scope::around(&desired.spec, &[], Move::Join);
+    let survey = desired.observe(Connections::new(), Keep::ControlPlanes).await;
+    let input = desired.input(&survey);
+    let refusal = plan::newer::refusal(&survey.spec, &survey.observations)
+        .or_else(|| plan::pending::before_join(&input, &plan::build(&input), &[]));
+    refusal.map_or(Ok(()), |plan| Err(has_refusals(&plan)))
 }
 
 impl Workflow for Add<'_> {

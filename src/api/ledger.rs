@@ -13,7 +13,7 @@ const KEY: &str = "machines.json";
 pub struct StoredLedger {
     api: Api<ConfigMap>,
     object: ConfigMap,
-    machines: Ledger,
+    ledger: Ledger,
 }
 
 impl StoredLedger {
@@ -27,12 +27,12 @@ impl StoredLedger {
         object.metadata.name = Some(NAME.to_owned());
         let text = object.data.as_ref().and_then(|data| data.get(KEY)).map_or("{}", String::as_str);
         let hint = format!("correct it: kubectl -n {SYSTEM} edit configmap {NAME}");
-        let machines = serde_json::from_str(text).map_err(|why| failed().cause(why).hint(hint))?;
-        Ok(Self { api, object, machines })
+        let ledger = serde_json::from_str(text).map_err(|why| failed().cause(why).hint(hint))?;
+        Ok(Self { api, object, ledger })
     }
 
-    pub fn machines(&self) -> &Ledger {
-        &self.machines
+    pub fn get(&self) -> &Ledger {
+        &self.ledger
     }
 
     /// Changes it, unless somebody else has done so in the meantime.
@@ -43,12 +43,12 @@ impl StoredLedger {
     /// # Panics
     /// Never: all keys are text.
     pub async fn change(&mut self, change: impl FnOnce(&mut Ledger)) -> Result<(), Error> {
-        let (mut machines, mut object) = (self.machines.clone(), self.object.clone());
-        change(&mut machines);
-        if machines == self.machines {
+        let (mut ledger, mut object) = (self.ledger.clone(), self.object.clone());
+        change(&mut ledger);
+        if ledger == self.ledger {
             return Ok(());
         }
-        let text = serde_json::to_string_pretty(&machines).expect("all keys are text");
+        let text = serde_json::to_string_pretty(&ledger).expect("all keys are text");
         object.data.get_or_insert_default().insert(KEY.to_owned(), text);
         let params = PostParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PostParams::default() };
         let written = match object.metadata.resource_version {
@@ -64,7 +64,7 @@ impl StoredLedger {
             };
             Error::new("record the machines of pools").cause(why).hint(hint)
         })?;
-        self.machines = machines;
+        self.ledger = ledger;
         Ok(())
     }
 }

@@ -10,6 +10,7 @@ use ::kube::api::{ApiResource, DynamicObject, GroupVersionKind, ListParams};
 use ::kube::core::{ClusterResourceScope, ObjectMeta};
 use ::kube::{Api, Client, Resource};
 use serde::Deserialize;
+use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::{KubeError, node_pods::budgets, partial::resource, view::each};
 use crate::model::drain::DrainPolicy;
@@ -53,6 +54,13 @@ struct Condition {
     last_transition_time: Option<String>,
 }
 
+impl Condition {
+    /// Unix time.
+    fn since(&self) -> Option<i64> {
+        Some(OffsetDateTime::parse(self.last_transition_time.as_ref()?, &Rfc3339).ok()?.unix_timestamp())
+    }
+}
+
 /// All nodes, and all pods that haven't ended. `drain` says which losses the user accepts.
 ///
 /// # Errors
@@ -60,19 +68,22 @@ struct Condition {
 pub async fn load(client: &Client, drain: DrainPolicy) -> Result<Load, KubeError> {
     let (mut load, mut volumes) = (Load::default(), Vec::new());
     each(&Api::<PersistentVolume>::all(client.clone()), "read persistent volumes", |it| volumes.push(it)).await?;
+    load.tied.extend(volumes.iter().flat_map(PersistentVolume::ties));
     let budgets = budgets(client).await?;
     let claims = volumes.iter().filter_map(|volume| Some((volume.claim()?, volume))).collect();
     let around = pod::Around { claims, budgets: &budgets, drain };
     each(&Api::<pod::Pod>::all(client.clone()), "read pods", |pod| load.pods.extend(pod.load(&around))).await?;
     each(&Api::<Node>::all(client.clone()), "read nodes", |Node { metadata, spec, status }| {
         let (name, labels) = (metadata.name.unwrap_or_default(), metadata.labels.unwrap_or_default());
+        let ready = status.conditions.iter().find(|it| it.r#type == "Ready");
         let node = load::Node {
             volume: volumes.iter().find_map(|volume| volume.on_node(&name, &labels)).map(|volume| volume.to_string()),
             name: name.clone(),
             labels,
             taints: spec.taints,
             allocatable: Resources::parse(&status.allocatable),
-            is_ready: status.conditions.iter().any(|it| it.r#type == "Ready" && it.status == "True"),
+            is_ready: ready.is_some_and(|it| it.status == "True"),
+            ready_since: ready.and_then(Condition::since).unwrap_or_default(),
             is_cordoned: spec.unschedulable,
         };
         load.nodes.insert(name, node);

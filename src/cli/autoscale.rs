@@ -1,21 +1,32 @@
 //! `kbootstrap autoscale`: adds nodes for waiting pods, and removes idle ones.
 
+mod candidates;
 mod machines;
 
 use std::fs::{self, File, TryLockError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::Args;
+use rustix::process::{self, getpid, kill_process};
 use time::OffsetDateTime;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-use super::{Format, Machines, Output, changing::Changing, confirm, control_planes::Access, prepare, reach, runs};
+use super::{
+    Format, Machines, Output,
+    changing::Changing,
+    confirm,
+    control_planes::{Access, ControlPlanes},
+    prepare, reach, runs,
+};
 use crate::{
     api::StoredLedger,
     engine::{Failure, refuse_during_a_run},
     error::{Error, ExitStatus},
-    model::{hex::sha256, invalid::Invalid},
-    plan::capacity::autoscale::{Decision, decide},
+    model::{hex::sha256, invalid::Invalid, timeout::Timeout},
+    plan::{
+        self,
+        capacity::autoscale::{Decision, decide},
+    },
     ui::{self, print},
 };
 
@@ -45,6 +56,8 @@ struct Rounds<'a> {
     output: &'a Output,
     access: Access,
     interrupt: Signal,
+    /// `None` with `--plan`.
+    lock: Option<File>,
     /// The last decision, as it was shown.
     shown: String,
 }
@@ -61,19 +74,13 @@ impl Autoscale {
             let hint = "add `[[pool]]` with `name`, `cpu`, `memory`, and the IPs of bare machines as `spares`";
             return Err(error.hint(hint).exit(ExitStatus::Usage).into());
         }
-        let _lock = if self.changing.plan { None } else { Some(self.lock()?) };
-        let interrupt = signal(SignalKind::interrupt()).map_err(|why| Error::new("listen for Ctrl-C").cause(why))?;
-        let mut rounds = Rounds { options: self, output, access, interrupt, shown: String::new() };
-        loop {
-            match rounds.next().await {
-                Err(failure) if self.watch && failure.exit_status() != ExitStatus::Interrupted => {
-                    output.failure(&failure)
-                }
-                Ok(status) if self.watch && status != ExitStatus::Interrupted => {}
-                ended => return ended,
-            }
-            unless_interrupted(&mut rounds.interrupt, tokio::time::sleep(PAUSE)).await?;
-        }
+        let lock = if self.changing.plan { None } else { Some(self.lock()?) };
+        let interrupt = interrupts().map_err(|why| Error::new("listen for Ctrl-C").cause(why))?;
+        let mut rounds = Rounds { options: self, output, access, interrupt, lock, shown: String::new() };
+        let ended = rounds.all().await;
+        // A daemon that a program has started may still have the file open.
+        let _ = rounds.lock.map(|lock| lock.unlock());
+        ended
     }
 
     /// The locks on nodes only cover joins and removals, not the programs that create and delete machines.
@@ -83,22 +90,40 @@ impl Autoscale {
         let folder = runs::folder()?.with_file_name("locks");
         let failed = |why| Error::new(format!("create a lock in {}", folder.display())).cause(why);
         let name = format!("autoscale-{}", &sha256(path.as_os_str().as_encoded_bytes())[..16]);
-        let file = fs::create_dir_all(&folder).and_then(|()| File::create(folder.join(name))).map_err(failed)?;
+        let open = |()| File::options().read(true).write(true).create(true).truncate(true).open(folder.join(name));
+        let file = fs::create_dir_all(&folder).and_then(open).map_err(failed)?;
         match file.try_lock() {
             Ok(()) => Ok(file),
             Err(TryLockError::Error(why)) => Err(failed(why)),
             Err(TryLockError::WouldBlock) => Err(Error::new("autoscale")
-                .cause(format!("it's already running with {}", inventory.display()))
+                .cause(format!(
+                    "it's already running with {}, or a `create` or `delete` of a killed run is",
+                    inventory.display()
+                ))
                 .hint("`kbootstrap autoscale --plan` shows what it's doing")),
         }
     }
 }
 
 impl Rounds<'_> {
+    async fn all(&mut self) -> Result<ExitStatus, Failure> {
+        let watch = self.options.watch;
+        loop {
+            match self.next().await {
+                Err(failure) if watch && failure.exit_status() != ExitStatus::Interrupted => {
+                    self.output.failure(&failure)
+                }
+                Ok(status) if watch && status != ExitStatus::Interrupted => {}
+                ended => return ended,
+            }
+            unless_interrupted(&mut self.interrupt, tokio::time::sleep(PAUSE)).await?;
+        }
+    }
+
     async fn next(&mut self) -> Result<ExitStatus, Failure> {
         let Autoscale { machines, changing, .. } = self.options;
-        self.access.spec = machines.inventory.spec()?;
-        let (mut ledger, decision) = unless_interrupted(&mut self.interrupt, observe(&self.access, changing)).await??;
+        let seen = unless_interrupted(&mut self.interrupt, look(&mut self.access, self.options, self.output)).await??;
+        let (mut ledger, decision) = unless_interrupted(&mut self.interrupt, observe(&seen)).await??;
         self.show(&decision)?;
         if changing.plan {
             return Ok(ExitStatus::Done);
@@ -109,13 +134,15 @@ impl Rounds<'_> {
         if !changing.yes && decision.add.len() + decision.remove.len() > 0 {
             self.confirm().await?;
         }
-        ledger.change(|machines| machines.clone_from(&decision.ledger)).await?;
+        ledger.change(|ledger| ledger.clone_from(&decision.ledger)).await?;
         let session = changing.session(machines, self.output).approved();
         let mut work = machines::Work {
             session: &session,
             means: &means,
             inventory: &machines.inventory,
             access: &self.access,
+            identity: plan::reset::identity(&seen.spec, &seen.observations),
+            lock: self.lock.as_ref().expect("only --plan has none"),
             ledger,
             interrupt: &mut self.interrupt,
             output: self.output,
@@ -162,18 +189,44 @@ impl Rounds<'_> {
     }
 }
 
-async fn observe(access: &Access, changing: &Changing) -> Result<(StoredLedger, Decision), Error> {
-    let seen = access.look(&[]).await;
-    // Its drains make pods wait for a moment, and no node could join until it ends.
-    if !changing.plan && changing.wait.is_none() {
-        refuse_during_a_run(&seen.observations)?;
+/// Reads the inventory and observes the control planes, once no other run changes them. Its drains make pods wait for a
+/// moment, and what it changes would outdate the decision.
+async fn look(access: &mut Access, options: &Autoscale, output: &Output) -> Result<ControlPlanes, Failure> {
+    let end = Instant::now() + options.changing.wait.map(Timeout::duration).unwrap_or_default();
+    let mut said = false;
+    loop {
+        access.spec = options.machines.inventory.spec()?;
+        let seen = access.look(&[]).await;
+        match refuse_during_a_run(&seen.observations) {
+            Err(busy) if !options.changing.plan && Instant::now() >= end => return Err(busy.into()),
+            Err(_) if !options.changing.plan => {}
+            _ => return Ok(seen),
+        }
+        if !std::mem::replace(&mut said, true) {
+            output.say("Waiting for another run to finish");
+        }
+        tokio::time::sleep(Duration::from_secs(5)).await;
     }
+}
+
+async fn observe(seen: &ControlPlanes) -> Result<(StoredLedger, Decision), Error> {
     let (client, load) = seen.load().await?;
     let ledger = StoredLedger::read(&client).await?;
-    let decision = decide(&access.spec, &load, ledger.machines(), OffsetDateTime::now_utc().unix_timestamp());
+    let decision = decide(&seen.spec, &load, ledger.get(), OffsetDateTime::now_utc().unix_timestamp());
     let failed =
         |why: Invalid| Error::new("autoscale").cause(why.message().to_owned()).hint(why.way_out().unwrap_or_default());
     Ok((ledger, decision.map_err(failed)?))
+}
+
+/// SIGTERM becomes Ctrl-C, which joins and removals listen for, too.
+fn interrupts() -> std::io::Result<Signal> {
+    let (interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+    tokio::spawn(async move {
+        while terminate.recv().await.is_some() {
+            let _ = kill_process(getpid(), process::Signal::INT);
+        }
+    });
+    Ok(interrupt)
 }
 
 /// Once a run has listened for Ctrl-C, that no longer ends the program by itself.

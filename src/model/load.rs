@@ -3,14 +3,14 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::op::NodeTaint;
 use super::placement::{Labels, Placement};
 use super::quantity::Quantity;
 
 /// CPU in thousandths, and memory in bytes.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Size {
     #[serde(rename = "cpu_millis")]
     pub cpu: u64,
@@ -38,7 +38,7 @@ impl fmt::Display for Size {
 }
 
 /// Requests, or what a node can allocate.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Resources {
     pub size: Size,
     /// Such as `ephemeral-storage`, `nvidia.com/gpu` and, on nodes, `pods`.
@@ -86,6 +86,8 @@ pub struct Node {
     pub taints: Vec<NodeTaint>,
     pub allocatable: Resources,
     pub is_ready: bool,
+    /// When it last became ready or stopped being so, in Unix time.
+    pub ready_since: i64,
     pub is_cordoned: bool,
     /// A PersistentVolume that only this node has.
     pub volume: Option<String>,
@@ -114,6 +116,8 @@ pub struct Pod {
     pub stays: bool,
     /// Why it shouldn't be evicted only to save a node.
     pub pinned: Option<&'static str>,
+    /// Whether its annotation allows the loss of its `emptyDir`, or of the pod itself.
+    pub is_safe_to_evict: bool,
     /// Set if the scheduler has found no node for it.
     pub waiting: Option<Waiting>,
 }
@@ -146,6 +150,8 @@ pub struct Waiting {
 pub struct Load {
     pub nodes: BTreeMap<String, Node>,
     pub pods: Vec<Pod>,
+    /// A PersistentVolume for each name that a volume's node affinity has. The node may be gone.
+    pub tied: BTreeMap<String, String>,
 }
 
 /// What pods use at the moment, by namespace and name.

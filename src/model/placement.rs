@@ -1,6 +1,7 @@
 //! Where the scheduler may put a pod, apart from its requests. The types read the API's JSON.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use serde::Deserialize;
 
@@ -64,6 +65,12 @@ impl NodeSelector {
                 && match_expressions.iter().all(|rule| rule.holds_for(labels))
                 && match_fields.iter().all(|rule| rule.holds(Some(node)))
         })
+    }
+
+    /// The values that it asks for. Those of a local volume include the name of its node.
+    pub fn values(&self) -> impl Iterator<Item = &String> {
+        let rules = self.terms.iter().flat_map(|term| term.match_expressions.iter().chain(&term.match_fields));
+        rules.filter(|rule| rule.operator == "In").flat_map(|rule| &rule.values)
     }
 
     /// Whether it selects a node by its name, and no other.
@@ -132,6 +139,38 @@ impl Avoided {
     }
 }
 
+/// A rule that only the scheduler can evaluate. The stricter ones come first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Rule {
+    /// A required pod affinity on the host name.
+    SameNode,
+    PodAffinity,
+    ZoneAntiAffinity,
+    ZoneSpread,
+    DeviceClaim,
+    /// A spread constraint on the host name that also counts nodes which the pod can't use, such as control planes.
+    AllNodesSpread,
+    NodeSpread,
+}
+
+impl Rule {
+    /// Whether it's unknown if the pod could run on another node.
+    pub fn pins(self) -> bool {
+        !matches!(self, Self::AllNodesSpread | Self::NodeSpread)
+    }
+}
+
+impl fmt::Display for Rule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::SameNode | Self::PodAffinity => "pod affinity",
+            Self::ZoneAntiAffinity => "anti-affinity beyond one node",
+            Self::ZoneSpread | Self::AllNodesSpread | Self::NodeSpread => "topology spread constraint",
+            Self::DeviceClaim => "device claim",
+        })
+    }
+}
+
 /// The rules of one pod.
 #[derive(Clone, Debug, Default)]
 pub struct Placement {
@@ -143,17 +182,18 @@ pub struct Placement {
     pub host_ports: Vec<(u16, String)>,
     /// Pods that must not be on the same node.
     pub avoids: Vec<Avoided>,
-    /// Whether it also has rules that only the scheduler can evaluate: affinity to pods, spread constraints, or device claims.
-    pub has_more: bool,
+    /// The strictest of its other rules.
+    pub unevaluated: Option<Rule>,
 }
 
 impl Placement {
-    pub fn allows(&self, node: &str, labels: &Labels, taints: &[NodeTaint]) -> bool {
-        let is_tolerated = |taint: &NodeTaint| {
-            taint.effect == "PreferNoSchedule" || self.tolerations.iter().any(|it| it.tolerates(taint))
-        };
-        has_all(labels, &self.node_labels)
-            && self.selectors.iter().all(|selector| selector.selects(node, labels))
-            && taints.iter().all(is_tolerated)
+    pub fn selects(&self, node: &str, labels: &Labels) -> bool {
+        has_all(labels, &self.node_labels) && self.selectors.iter().all(|selector| selector.selects(node, labels))
+    }
+
+    /// The first taint that keeps the pod away.
+    pub fn untolerated<'a>(&self, taints: &'a [NodeTaint]) -> Option<&'a NodeTaint> {
+        let is_tolerated = |taint: &NodeTaint| self.tolerations.iter().any(|it| it.tolerates(taint));
+        taints.iter().find(|taint| taint.effect != "PreferNoSchedule" && !is_tolerated(taint))
     }
 }

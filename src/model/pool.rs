@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
@@ -69,6 +69,14 @@ pub enum Source {
 }
 
 impl Pool {
+    /// The program that deletes its machines, and its folder.
+    pub fn delete(&self) -> Option<(&[String], &Path)> {
+        match &self.source {
+            Source::Commands { delete, folder, .. } => Some((delete, folder)),
+            Source::Spares(_) => None,
+        }
+    }
+
     /// Gives one of its nodes all that the node doesn't set itself.
     ///
     /// # Panics

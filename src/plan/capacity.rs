@@ -2,7 +2,8 @@
 
 pub mod autoscale;
 pub mod cost;
-mod records;
+pub mod records;
 mod rooms;
+mod template;
 #[cfg(test)]
 mod tests;

@@ -7,13 +7,12 @@ use ::kube::Resource;
 use ::kube::core::{NamespaceResourceScope, ObjectMeta};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
-use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
 use super::{Condition, Quantities, volume::PersistentVolume};
 use crate::api::{node_pods::Budget, partial::resource};
-use crate::model::drain::DrainPolicy;
+use crate::model::drain::{DrainPolicy, HEALTH_CHECK_NAMESPACE};
 use crate::model::load::{self, Resources, Waiting};
-use crate::model::placement::{Avoided, HOSTNAME, Labels, NodeSelector, Placement, Toleration};
+use crate::model::placement::{Avoided, HOSTNAME, Labels, NodeSelector, Placement, Rule, Toleration};
 
 /// Many charts set it for the Kubernetes project's autoscaler.
 const SAFE_TO_EVICT: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict";
@@ -80,7 +79,7 @@ struct Mount {
 #[serde(default, rename_all = "camelCase")]
 struct Affinities {
     node_affinity: Affinity<Option<NodeSelector>>,
-    pod_affinity: Affinity<Vec<IgnoredAny>>,
+    pod_affinity: Affinity<Vec<Together>>,
     pod_anti_affinity: Affinity<Vec<Avoided>>,
 }
 
@@ -93,8 +92,17 @@ struct Affinity<T> {
 
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
+struct Together {
+    topology_key: String,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
 struct Spread {
+    topology_key: String,
     when_unsatisfiable: String,
+    node_taints_policy: String,
+    min_domains: u32,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -164,6 +172,7 @@ impl Pod {
             workload: format!("{kind}/{name}"),
             stays: kind == "DaemonSet" || self.annotation("kubernetes.io/config.mirror").is_some(),
             pinned: self.pinned(around),
+            is_safe_to_evict: self.is_safe_to_evict(),
             waiting: self.waiting(),
             requests: self.requests(),
             containers: self.containers().map(container).collect(),
@@ -182,6 +191,12 @@ impl Pod {
 
     fn annotation(&self, key: &str) -> Option<&str> {
         self.metadata.annotations.as_ref()?.get(key).map(String::as_str)
+    }
+
+    fn is_safe_to_evict(&self) -> bool {
+        // An interrupted health check leaves its pods behind.
+        self.annotation(SAFE_TO_EVICT) == Some("true")
+            || self.metadata.namespace.as_deref() == Some(HEALTH_CHECK_NAMESPACE)
     }
 
     fn volumes<'a>(&self, around: &Around<'a>) -> impl Iterator<Item = &'a PersistentVolume> {
@@ -220,7 +235,7 @@ impl Pod {
     }
 
     fn placement(&self, around: &Around<'_>) -> Placement {
-        let Affinities { node_affinity, pod_affinity, pod_anti_affinity } = &self.spec.affinity;
+        let Affinities { node_affinity, pod_anti_affinity, .. } = &self.spec.affinity;
         let ports = self.containers().flat_map(|it| &it.ports).filter(|port| port.host_port != 0);
         let of_volumes = self.volumes(around).filter_map(PersistentVolume::selector);
         Placement {
@@ -229,11 +244,24 @@ impl Pod {
             tolerations: self.spec.tolerations.clone(),
             host_ports: ports.map(|port| (port.host_port, port.protocol.clone())).collect(),
             avoids: pod_anti_affinity.required.clone(),
-            has_more: !pod_affinity.required.is_empty()
-                || !self.spec.resource_claims.is_empty()
-                || pod_anti_affinity.required.iter().any(|it| it.topology_key != HOSTNAME)
-                || self.spec.topology_spread_constraints.iter().any(|it| it.when_unsatisfiable == "DoNotSchedule"),
+            unevaluated: self.unevaluated(),
         }
+    }
+
+    fn unevaluated(&self) -> Option<Rule> {
+        let Affinities { pod_affinity, pod_anti_affinity, .. } = &self.spec.affinity;
+        let spreads =
+            || self.spec.topology_spread_constraints.iter().filter(|it| it.when_unsatisfiable == "DoNotSchedule");
+        let rules = [
+            (pod_affinity.required.iter().any(|it| it.topology_key == HOSTNAME), Rule::SameNode),
+            (!pod_affinity.required.is_empty(), Rule::PodAffinity),
+            (pod_anti_affinity.required.iter().any(|it| it.topology_key != HOSTNAME), Rule::ZoneAntiAffinity),
+            (spreads().any(|it| it.topology_key != HOSTNAME), Rule::ZoneSpread),
+            (!self.spec.resource_claims.is_empty(), Rule::DeviceClaim),
+            (spreads().any(|it| it.node_taints_policy != "Honor" || it.min_domains > 1), Rule::AllNodesSpread),
+            (spreads().next().is_some(), Rule::NodeSpread),
+        ];
+        rules.into_iter().find_map(|(holds, rule)| holds.then_some(rule))
     }
 
     fn pinned(&self, around: &Around<'_>) -> Option<&'static str> {
@@ -242,13 +270,13 @@ impl Pod {
         };
         let has = |is: &dyn Fn(&Volume) -> bool| self.spec.volumes.iter().any(is);
         let has_folder = has(&|it| it.empty_dir.as_ref().is_some_and(|folder| folder.medium.is_empty()));
-        let kind = self.workload().0;
+        let (kind, minds) = (self.workload().0, !self.is_safe_to_evict());
         let reasons = [
-            (kind == "Pod" && !around.drain.delete_unmanaged_pods, "has no controller"),
-            (kind == "Job", "is part of a running Job"),
+            (minds && kind == "Pod" && !around.drain.delete_unmanaged_pods, "has no controller"),
+            (minds && kind == "Job", "is part of a running Job"),
             (self.annotation(SAFE_TO_EVICT) == Some("false"), "has the annotation safe-to-evict: false"),
-            (has_folder && !around.drain.delete_emptydir_data, "has an emptyDir"),
-            (has(&|it| it.host_path.is_some() && is_written(it)), "writes to a hostPath"),
+            (minds && has_folder && !around.drain.delete_emptydir_data, "has an emptyDir"),
+            (minds && has(&|it| it.host_path.is_some() && is_written(it)), "writes to a hostPath"),
             (self.volumes(around).any(|volume| volume.path().is_some()), "has a local volume"),
             (around.budgets.iter().any(|it| it.is_over(&self.metadata)), "is protected by a PodDisruptionBudget"),
         ];
@@ -258,7 +286,7 @@ impl Pod {
     fn waiting(&self) -> Option<Waiting> {
         let is_unschedulable = |it: &&Condition| it.r#type == "PodScheduled" && it.reason == "Unschedulable";
         let condition = self.status.conditions.iter().find(is_unschedulable)?;
-        let since = OffsetDateTime::parse(condition.last_transition_time.as_ref()?, &Rfc3339).ok()?.unix_timestamp();
+        let since = condition.since()?;
         self.metadata.deletion_timestamp.is_none().then(|| Waiting { since, why: condition.message.clone() })
     }
 }
@@ -270,9 +298,12 @@ mod tests {
     use super::*;
 
     fn load(spec: Value) -> load::Pod {
+        annotated(json!({}), spec)
+    }
+
+    fn annotated(annotations: Value, spec: Value) -> load::Pod {
         let owner = json!({"apiVersion": "v1", "kind": "ReplicaSet", "name": "web-5d", "uid": "1", "controller": true});
-        let metadata =
-            json!({"namespace": "a", "name": "b", "labels": {"pod-template-hash": "5d"}, "ownerReferences": [owner]});
+        let metadata = json!({"namespace": "a", "name": "b", "labels": {"pod-template-hash": "5d"}, "ownerReferences": [owner], "annotations": annotations});
         let around = Around { claims: BTreeMap::new(), budgets: &[], drain: DrainPolicy::default() };
         Pod::deserialize(json!({"metadata": metadata, "spec": spec})).unwrap().load(&around).unwrap()
     }
@@ -306,5 +337,29 @@ mod tests {
         assert_eq!(with("hostPath", json!({"path": "/srv"}), false), Some("writes to a hostPath"));
         assert_eq!(with("hostPath", json!({"path": "/srv"}), true), None);
         assert_eq!(load(json!({})).workload, "Deployment/web");
+    }
+
+    #[test]
+    fn the_annotation_decides_about_an_empty_dir() {
+        let with = |value: &str| annotated(json!({SAFE_TO_EVICT: value}), json!({"volumes": [{"emptyDir": {}}]}));
+        assert!(with("true").pinned.is_none() && with("true").is_safe_to_evict);
+        assert!(with("false").pinned.is_some() && !with("false").is_safe_to_evict);
+    }
+
+    #[test]
+    fn rules_on_the_host_name_differ_from_those_on_zones() {
+        let spread = |key: &str, when: &str, taints: &str| {
+            let rule = json!({"topologyKey": key, "whenUnsatisfiable": when, "nodeTaintsPolicy": taints});
+            load(json!({"topologySpreadConstraints": [rule]})).placement.unevaluated
+        };
+        assert_eq!(spread(HOSTNAME, "DoNotSchedule", "Honor"), Some(Rule::NodeSpread));
+        assert_eq!(spread(HOSTNAME, "DoNotSchedule", "Ignore"), Some(Rule::AllNodesSpread));
+        assert_eq!(spread("zone", "DoNotSchedule", "Honor"), Some(Rule::ZoneSpread));
+        assert_eq!(spread("zone", "ScheduleAnyway", "Honor"), None);
+        let affinity = |key: &str| {
+            let rules = json!({"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": key}]});
+            load(json!({"affinity": {"podAffinity": rules}})).placement.unevaluated
+        };
+        assert_eq!([affinity(HOSTNAME), affinity("zone")], [Some(Rule::SameNode), Some(Rule::PodAffinity)]);
     }
 }

@@ -63,6 +63,12 @@ impl PersistentVolume {
         self.spec.node_affinity.as_ref()?.required.as_ref()
     }
 
+    /// What its node affinity names, each with its own name.
+    pub fn ties(&self) -> impl Iterator<Item = (String, String)> {
+        let values = self.selector().into_iter().flat_map(NodeSelector::values);
+        values.filter_map(|value| Some((value.clone(), self.metadata.name.clone()?)))
+    }
+
     /// Its folder or device, unless a driver manages it.
     pub fn path(&self) -> Option<&String> {
         self.spec.local.as_ref().or(self.spec.host_path.as_ref()).map(|folder| &folder.path)
@@ -82,5 +88,21 @@ impl PersistentVolume {
             return None;
         }
         Some(NodeVolume { name: self.metadata.name.clone()?, claim: self.claim(), path: self.path().cloned() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_volume_is_tied_to_the_name_of_its_node() {
+        let rule = |operator: &str, node: &str| json!({"key": "lvm/node", "operator": operator, "values": [node]});
+        let terms = json!([{"matchExpressions": [rule("In", "web-1"), rule("NotIn", "web-2")]}]);
+        let spec = json!({"nodeAffinity": {"required": {"nodeSelectorTerms": terms}}});
+        let volume = PersistentVolume::deserialize(json!({"metadata": {"name": "pv"}, "spec": spec})).unwrap();
+        assert_eq!(volume.ties().collect::<Vec<_>>(), [("web-1".to_owned(), "pv".to_owned())]);
     }
 }

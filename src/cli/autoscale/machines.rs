@@ -1,12 +1,11 @@
 //! Gets machines and joins them, or removes them and gives them back. The ledger has each one before this begins.
 
-use std::net::IpAddr;
-use std::time::{Duration, Instant};
+use std::fs::File;
 
 use time::OffsetDateTime;
 use tokio::signal::unix::Signal;
 
-use super::{interrupted, unless_interrupted};
+use super::{candidates, interrupted, unless_interrupted};
 use crate::{
     api::StoredLedger,
     cli::{Inventory, Output, control_planes::Access},
@@ -16,26 +15,24 @@ use crate::{
     },
     error::{Error, ExitStatus},
     inventory::{Draft, NewNode},
-    model::{
-        drain::{DrainPolicy, OnBlocked},
-        ledger::{Machine, State},
-        name::{Host, NodeName},
-        node::Role,
-        observe::Observation,
-        pool::Source,
+    model::{cluster::ClusterSpec, facts::ClusterIdentity, ledger::Ledger, load::Load, name::NodeName, pool::Source},
+    plan::{
+        capacity::{
+            autoscale::{self, Move},
+            records,
+        },
+        remove::Terms,
     },
-    plan::{capacity::autoscale::Move, remove::Terms},
-    platform::programs::machines,
+    platform::programs::machines::{self, Call},
 };
-
-/// How long a new machine may take to answer over SSH.
-const BOOT: Duration = Duration::from_secs(300);
 
 pub struct Work<'a> {
     pub session: &'a Session<'a>,
     pub means: &'a Means,
     pub inventory: &'a Inventory,
     pub access: &'a Access,
+    pub identity: Option<&'a ClusterIdentity>,
+    pub lock: &'a File,
     pub ledger: StoredLedger,
     pub interrupt: &'a mut Signal,
     pub output: &'a Output,
@@ -46,17 +43,29 @@ pub struct Work<'a> {
 impl Work<'_> {
     /// New machines join together. Those that have failed before join alone, so that they can't hold up others.
     pub async fn add(&mut self, nodes: &[Move]) -> Result<(), Failure> {
-        let has_failed = |it: &&Move| self.ledger.machines().get(&it.node).is_some_and(|it| it.failed_since.is_some());
-        let (failed, fresh): (Vec<&Move>, Vec<&Move>) = nodes.iter().partition(has_failed);
+        let (spec, mut nodes) = (&self.access.spec, Vec::from_iter(nodes));
+        if nodes.iter().any(|it| spec.node(&it.node).is_none()) {
+            let checked =
+                unless_interrupted(self.interrupt, add::check_cluster(self.means.desired(spec.clone()))).await?;
+            if self.noted(checked.map_err(Failure::from))?.is_none() {
+                nodes.retain(|it| spec.node(&it.node).is_some());
+            }
+        }
+        let has_failed =
+            |it: &&Move| self.ledger.get().machines.get(&it.node).is_some_and(|it| it.failed_since.is_some());
+        let (failed, fresh): (Vec<&Move>, Vec<&Move>) = nodes.into_iter().partition(has_failed);
         for group in [fresh.as_slice()].into_iter().chain(failed.chunks(1)).filter(|group| !group.is_empty()) {
-            let joined = self.join(group).await?;
-            let now = OffsetDateTime::now_utc().unix_timestamp();
-            let recorded = self.ledger.change(|machines| {
+            let (joined, nodes) = self.join(group).await?;
+            let recorded = self.ledger.change(|ledger| {
                 for Move { node, pool, .. } in group {
-                    let Some(machine) = machines.get_mut(node) else { continue };
-                    match joined.contains(node) {
-                        true => *machine = Machine::new(pool, State::Member),
-                        false => machine.failed_since = machine.failed_since.or(Some(now)),
+                    let Some(machine) = ledger.machines.get_mut(node) else { continue };
+                    let has_joined = joined.contains(node);
+                    match has_joined {
+                        true => machine.make_member(),
+                        false => machine.failed_since = machine.failed_since.or(Some(now())),
+                    }
+                    if let Some(spare) = nodes.node(node).filter(|_| !machine.created).and_then(|it| it.address.ip()) {
+                        ledger.tried(pool, spare, has_joined);
                     }
                 }
             });
@@ -65,48 +74,102 @@ impl Work<'_> {
         Ok(())
     }
 
-    /// Returns the nodes that have joined.
-    async fn join(&mut self, group: &[&Move]) -> Result<Vec<NodeName>, Failure> {
+    /// Returns the nodes that have joined, and the cluster with all that have tried.
+    async fn join(&mut self, group: &[&Move]) -> Result<(Vec<NodeName>, ClusterSpec), Failure> {
         let mut draft = self.inventory.draft()?;
         let (mut names, mut new) = (Vec::new(), Vec::new());
         for wanted in group {
             if self.access.spec.node(&wanted.node).is_none() {
-                let got = unless_interrupted(self.interrupt, get(self.access, self.output, &draft, wanted)).await?;
+                let got = self.get(&draft, wanted).await;
                 let Some(node) = self.noted(got)? else { continue };
                 draft.add(&node)?;
                 new.push(node);
             }
             names.push(wanted.node.clone());
         }
+        let spec = draft.spec(std::env::home_dir().as_deref())?;
         if names.is_empty() {
-            return Ok(names);
+            return Ok((names, spec));
         }
-        let desired = self.means.desired(draft.spec(std::env::home_dir().as_deref())?);
-        let ended = add::Add { names: &names, new: &new, draft }.run(self.session, desired).await;
-        Ok(if self.is_done(ended)? { names } else { Vec::new() })
+        let ended =
+            add::Add { names: &names, new: &new, draft }.run(self.session, self.means.desired(spec.clone())).await;
+        Ok((if self.is_done(ended)? { names } else { Vec::new() }, spec))
+    }
+
+    /// A machine that answers over SSH.
+    async fn get(&mut self, draft: &Draft, wanted: &Move) -> Result<NewNode, Failure> {
+        let (access, Move { node, pool, .. }) = (self.access, wanted);
+        let (command, folder) = match &access.spec.pool(pool).expect("only pools of the inventory grow").source {
+            Source::Commands { create, folder, .. } => (create, folder),
+            Source::Spares(spares) => {
+                let spares = self.ledger.get().best_first(pool, spares);
+                return unless_interrupted(self.interrupt, candidates::spare(access, draft, wanted, &spares)).await?;
+            }
+        };
+        self.ledger.change(|ledger| ledger.machines.get_mut(node).expect("it was recorded").created = true).await?;
+        self.output.say(&format!("Creating the machine {node}"));
+        let call = Call { command, folder, cluster: &access.spec.name, node, lock: self.lock };
+        let (address, host_key) = machines::create(&call, self.stop()).await?;
+        let new = NewNode { host_key, ..candidates::node(wanted, address) };
+        self.output.say(&format!("Waiting for SSH on {address}"));
+        let seen = unless_interrupted(self.interrupt, candidates::booted(access, draft, &new)).await??;
+        if !records::is_foreign(&seen.facts.kubernetes, self.identity) {
+            return Ok(new);
+        }
+        let forget = |ledger: &mut Ledger| {
+            ledger.machines.remove(node);
+            ledger.pause(pool, now());
+        };
+        self.ledger.change(forget).await?;
+        Err(Error::new(format!("get a machine for {node}"))
+            .cause(format!("`create` has returned {address}, which is part of another cluster; it won't be deleted"))
+            .hint("make the names of machines unique, for example with $KBOOTSTRAP_CLUSTER")
+            .into())
     }
 
     pub async fn remove(&mut self, Move { node, pool, .. }: &Move) -> Result<(), Failure> {
         let draft = self.inventory.draft()?;
         let spec = draft.spec(std::env::home_dir().as_deref())?;
         if spec.node(node).is_some() {
-            // Saving a node is no reason to break a PodDisruptionBudget.
-            let drain = DrainPolicy { on_blocked: OnBlocked::Abort, ..spec.drain };
-            let terms = Terms { drain, purge: false, dead: false, replaced: false };
-            let ended = remove::Remove { name: node, terms }.run(self.session, self.means, spec, draft).await;
+            let Some(load) = self.unless_kept(&spec, node).await? else { return Ok(()) };
+            let terms =
+                Terms { drain: autoscale::drain(&spec, &load, node), purge: false, dead: false, replaced: false };
+            // Waiting for another run would outdate that check.
+            let session = Session { wait: None, ..self.session.clone() };
+            let ended = remove::Remove { name: node, terms }.run(&session, self.means, spec, draft).await;
             self.is_done(ended)?;
-            if self.inventory.spec()?.node(node).is_some() {
-                return Ok(());
-            }
         }
-        if let Some(Source::Commands { delete, folder, .. }) = self.access.spec.pool(pool).map(|pool| &pool.source) {
+        let spec = self.inventory.spec()?;
+        if spec.node(node).is_some() || self.unless_kept(&spec, node).await?.is_none() {
+            return Ok(());
+        }
+        let is_created = self.ledger.get().machines[node].created;
+        if let Some((command, folder)) = spec.pool(pool).and_then(|pool| pool.delete()).filter(|_| is_created) {
             self.output.say(&format!("Deleting the machine {node}"));
-            let deleted = unless_interrupted(self.interrupt, machines::delete(delete, folder, node)).await?;
+            let call = Call { command, folder, cluster: &spec.name, node, lock: self.lock };
+            let deleted = machines::delete(&call, self.stop()).await;
             if self.noted(deleted.map_err(Failure::from))?.is_none() {
                 return Ok(());
             }
         }
-        Ok(self.ledger.change(|machines| drop(machines.remove(node))).await?)
+        Ok(self.ledger.change(|ledger| drop(ledger.machines.remove(node))).await?)
+    }
+
+    /// Observes again, because a prompt or the work on other machines may have taken long. `None` if the node must stay.
+    async fn unless_kept(&mut self, spec: &ClusterSpec, node: &NodeName) -> Result<Option<Load>, Failure> {
+        let (_, load) =
+            unless_interrupted(self.interrupt, async { self.access.look(&[]).await.load().await }).await??;
+        let Some(problem) = records::obstacle(spec, &load, node, &self.ledger.get().machines[node]) else {
+            return Ok(Some(load));
+        };
+        self.output.warn(&format!("{node}: {}", problem.why));
+        Ok(None)
+    }
+
+    /// Waits for Ctrl-C while a program runs.
+    async fn stop(&mut self) {
+        self.interrupt.recv().await;
+        self.output.say("interrupting the program; it has a minute to end");
     }
 
     /// Shows a failure, which doesn't stop the work on other machines.
@@ -138,54 +201,6 @@ impl Work<'_> {
     }
 }
 
-/// A machine that answers over SSH.
-async fn get(access: &Access, output: &Output, draft: &Draft, wanted: &Move) -> Result<NewNode, Failure> {
-    let node = |address: IpAddr| NewNode {
-        pool: Some(wanted.pool.clone()),
-        ..NewNode::new(wanted.node.clone(), Host::Ip(address), Role::Worker)
-    };
-    let failed = || Error::new(format!("get a machine for {}", wanted.node));
-    match &access.spec.pool(&wanted.pool).expect("only pools of the inventory grow").source {
-        Source::Spares(spares) => {
-            let spec = draft.spec(std::env::home_dir().as_deref())?;
-            let mut problems = Vec::new();
-            for spare in spares.iter().filter(|ip| spec.nodes.iter().flat_map(|it| it.addresses()).all(|it| it != **ip))
-            {
-                match inspect(access, draft, &node(*spare)).await? {
-                    Observation::Seen(seen) if !seen.facts.kubernetes.has_anything() => return Ok(node(*spare)),
-                    Observation::Seen(_) => problems.push(format!("{spare}: it's part of a cluster")),
-                    Observation::Unknown { error, hint, .. } => {
-                        problems.extend([format!("{spare}: {error}")].into_iter().chain(hint))
-                    }
-                }
-            }
-            let why = format!("pool {} has no free spare that can be used", wanted.pool);
-            Err(failed().cause(why).details(problems).hint("repair one, or add another to `spares`").into())
-        }
-        Source::Commands { create, folder, .. } => {
-            output.say(&format!("Creating the machine {}", wanted.node));
-            let (address, host_key) = machines::create(create, folder, &wanted.node).await?;
-            let (node, end) = (NewNode { host_key, ..node(address) }, Instant::now() + BOOT);
-            output.say(&format!("Waiting for SSH on {address}"));
-            loop {
-                match inspect(access, draft, &node).await? {
-                    Observation::Seen(_) => return Ok(node),
-                    Observation::Unknown { error, hint, .. } if Instant::now() >= end => {
-                        let hint = hint.unwrap_or_else(|| "check the machine; the next run tries again".to_owned());
-                        return Err(failed().cause(error).hint(hint).into());
-                    }
-                    Observation::Unknown { .. } => tokio::time::sleep(Duration::from_secs(3)).await,
-                }
-            }
-        }
-    }
-}
-
-/// Observes a machine with the SSH settings that it would have in the inventory.
-async fn inspect(access: &Access, draft: &Draft, node: &NewNode) -> Result<Observation, Failure> {
-    let mut draft = draft.clone();
-    draft.add(node)?;
-    let spec = draft.spec(std::env::home_dir().as_deref())?;
-    let mut seen = access.look_at(spec.node(&node.name).into_iter(), &[]).await;
-    Ok(seen.remove(&node.name).expect("it was added"))
+fn now() -> i64 {
+    OffsetDateTime::now_utc().unix_timestamp()
 }

@@ -1,23 +1,22 @@
 //! Which machines `autoscale` adds and removes.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::records;
+use super::records::{self, Problem};
 use super::rooms::{self, Room};
+use super::template;
 use crate::model::{
     cluster::ClusterSpec,
+    drain::{DrainPolicy, OnBlocked},
     invalid::Invalid,
     ledger::{Ledger, Machine, State},
-    load::{Load, Node, Pod, Resources, Size},
+    load::{Load, Node, Pod},
     name::NodeName,
-    node::{NodeSpec, Role},
-    placement::{HOSTNAME, Placement},
-    pool::{LABEL, Pool, PoolName},
+    placement::Rule,
+    pool::{Pool, PoolName},
 };
-use crate::render::taints;
 
 /// How many seconds a pod may wait before it counts. Others may be about to end.
 const GRACE: i64 = 10;
@@ -30,8 +29,7 @@ pub struct Decision {
     pub keep: Vec<Move>,
     /// Waiting pods that get no node.
     pub unhelped: Vec<Unhelped>,
-    /// Machines that can't be deleted, because their pool has left the inventory.
-    pub orphans: Vec<Move>,
+    pub problems: Vec<Problem>,
     /// What to record before anything else happens.
     #[serde(skip)]
     pub ledger: Ledger,
@@ -58,14 +56,27 @@ pub struct Unhelped {
 /// # Errors
 /// The inventory is outdated.
 pub fn decide(spec: &ClusterSpec, load: &Load, ledger: &Ledger, now: i64) -> Result<Decision, Invalid> {
-    let mut decision = Decision { ledger: records::settled(spec, load, ledger, now)?, ..Decision::default() };
-    let mut rooms = Room::all(load);
-    let empty = spec.pools.iter().map(|pool| (&pool.name, empty_room(spec, pool, &rooms))).collect();
+    let (mut ledger, mut rooms) = (records::settled(spec, load, ledger, now)?, Room::all(load));
+    let empty =
+        spec.pools.iter().map(|pool| (&pool.name, template::learn(spec, pool, &mut ledger, &mut rooms, now))).collect();
+    let mut decision = Decision { problems: records::problems(spec, load, &ledger), ledger, ..Decision::default() };
     let mut round = Round { spec, load, now, empty, coming: Vec::new() };
     round.unfinished(&mut decision);
     round.grow(&mut decision, &mut rooms);
     round.shrink(&mut decision, rooms);
     Ok(decision)
+}
+
+/// How to drain a node that nothing pins. Saving it is no reason to break a PodDisruptionBudget, or to lose a volume.
+pub fn drain(spec: &ClusterSpec, load: &Load, node: &NodeName) -> DrainPolicy {
+    let is_allowed = load.pods.iter().any(|pod| pod.is_safe_to_evict && pod.node.as_deref() == Some(node.as_str()));
+    DrainPolicy {
+        on_blocked: OnBlocked::Abort,
+        delete_local_data: false,
+        delete_emptydir_data: spec.drain.delete_emptydir_data || is_allowed,
+        delete_unmanaged_pods: spec.drain.delete_unmanaged_pods || is_allowed,
+        ..spec.drain
+    }
 }
 
 struct Round<'a> {
@@ -79,33 +90,56 @@ struct Round<'a> {
 }
 
 impl<'a> Round<'a> {
+    fn is_open(&self, name: &NodeName) -> bool {
+        self.load.nodes.get(name.as_str()).is_some_and(Node::is_open)
+    }
+
+    /// Whether the cluster has this node, and the inventory doesn't. It's only reported.
+    fn is_stale(&self, name: &NodeName) -> bool {
+        self.load.nodes.contains_key(name.as_str()) && self.spec.node(name).is_none()
+    }
+
+    /// Whether another machine would probably fail to join, too.
+    fn is_paused(&self, ledger: &Ledger, pool: &Pool) -> bool {
+        let fails = |(name, it): (&NodeName, &Machine)| {
+            it.state == State::Joining && it.failed_since.is_some() && !self.is_open(name) && !self.is_stale(name)
+        };
+        ledger.pools.get(&pool.name).and_then(|it| it.retry_at).is_some_and(|at| self.now < at)
+            || machines(ledger, pool).any(fails)
+    }
+
     /// Continues what earlier runs have begun.
     fn unfinished(&mut self, decision: &mut Decision) {
-        for (name, machine) in &decision.ledger {
+        for (name, machine) in &decision.ledger.machines {
             let with = |why: &str| Move { node: name.clone(), pool: machine.pool.clone(), why: why.to_owned() };
-            let Some(empty) = self.empty.get(&machine.pool) else {
-                decision.orphans.push(with("its pool is no longer in the inventory"));
-                continue;
-            };
             match machine.state {
+                _ if self.is_stale(name) => {}
+                State::Member => {}
                 State::Joining => {
-                    let is_there = self.load.nodes.get(name.as_str()).is_some_and(Node::is_open);
-                    self.coming.extend((!is_there).then(|| empty.clone()));
+                    // Pods don't wait for one that has failed, if another pool can help.
+                    let comes = !self.is_open(name) && machine.failed_since.is_none();
+                    self.coming.extend(self.empty.get(&machine.pool).filter(|_| comes).cloned());
                     decision.add.push(with("an earlier run has begun to add it"));
                 }
-                State::Leaving if machine.failed_since.is_some() => decision.remove.push(with("it has failed to join")),
-                State::Leaving if self.spec.node(name).is_none() => {
-                    decision.remove.push(with("it has left the cluster"))
-                }
-                State::Leaving => decision.remove.push(with("an earlier run has begun to remove it")),
-                State::Member => {}
+                State::Leaving => match records::obstacle(self.spec, self.load, name, machine) {
+                    Some(problem) => decision.problems.push(problem),
+                    None if machine.failed_since.is_some() => decision.remove.push(with("it has failed to join")),
+                    None if self.spec.node(name).is_none() => decision.remove.push(with("it has left the cluster")),
+                    None => decision.remove.push(with("an earlier run has begun to remove it")),
+                },
             }
         }
     }
 
     fn grow(&mut self, decision: &mut Decision, rooms: &mut [Room<'a>]) {
         for pool in &self.spec.pools {
-            for _ in size(&decision.ledger, pool)..pool.min {
+            let stays = |(name, it): &(&NodeName, &Machine)| it.state != State::Leaving && !self.is_stale(name);
+            for _ in machines(&decision.ledger, pool).filter(stays).count()..pool.min {
+                if let Some(why) = self.refusal(&decision.ledger, pool) {
+                    let why = format!("it's below its minimum of {}, but {why}", pool.min);
+                    decision.problems.push(Problem::new(&pool.name, why, "a later round tries again"));
+                    break;
+                }
                 self.add(decision, pool, format!("the pool's minimum is {}", pool.min));
             }
         }
@@ -134,30 +168,61 @@ impl<'a> Round<'a> {
         // The room stays reserved, so that such a pod can't make a node come and go for ever.
         if let Some(room) = rooms.iter_mut().find(|room| room.takes(pod)) {
             room.reserve(pod);
-            return Err(format!("a node has room for it already, but the scheduler says: {said}"));
+            return match pod.placement.unevaluated {
+                _ if pod.requests.other.keys().any(|name| room.expected.get(name) > 0) => Ok(()),
+                Some(rule) => Err(format!("kbootstrap doesn't evaluate its {rule}; the scheduler says: {said}")),
+                None => Err(format!("a node has room for it already, but the scheduler says: {said}")),
+            };
+        }
+        if pod.placement.unevaluated == Some(Rule::SameNode) {
+            return Err("its pod affinity requires a node with certain pods, and a new node has none".to_owned());
         }
         if !self.coming.iter().any(|room| room.takes(pod)) {
-            let fitting: Vec<&Pool> = self.spec.pools.iter().filter(|pool| self.empty[&pool.name].takes(pod)).collect();
-            let Some(pool) = fitting.iter().find(|pool| size(&decision.ledger, pool) < pool.max) else {
-                return Err(match fitting.first() {
-                    Some(pool) => format!("pool {} has its maximum of {}", pool.name, pool.max),
-                    None => format!("it doesn't fit on a new node of any pool; it requests {}", pod.requests.size),
-                });
-            };
+            let pool = self.pool_for(pod, &decision.ledger)?;
             self.add(decision, pool, format!("pod {pod} waits for a node"));
         }
         self.coming.iter_mut().find(|room| room.takes(pod)).into_iter().for_each(|room| room.reserve(pod));
         Ok(())
     }
 
+    /// The first pool that fits and may grow.
+    fn pool_for(&self, pod: &Pod, ledger: &Ledger) -> Result<&'a Pool, String> {
+        let (mut misfits, mut refusals) = (Vec::new(), Vec::new());
+        for pool in &self.spec.pools {
+            match (self.empty[&pool.name].misfit(pod), self.refusal(ledger, pool)) {
+                (Some(misfit), _) => misfits.push(format!("{} {misfit}", pool.name)),
+                (None, Some(why)) => refusals.push(format!("pool {} {why}", pool.name)),
+                (None, None) => return Ok(pool),
+            }
+        }
+        if !refusals.is_empty() {
+            return Err(refusals.join("; "));
+        }
+        Err(format!(
+            "it doesn't fit on a new node of any pool: {}; it requests {}",
+            misfits.join("; "),
+            pod.requests.size
+        ))
+    }
+
+    /// Why a pool may not grow. All of its machines count, also those that are broken or leaving.
+    fn refusal(&self, ledger: &Ledger, pool: &Pool) -> Option<String> {
+        if self.is_paused(ledger, pool) {
+            return Some("is paused, because a machine has failed to join".to_owned());
+        }
+        (machines(ledger, pool).count() >= pool.max).then(|| format!("has its maximum of {}", pool.max))
+    }
+
     fn add(&mut self, decision: &mut Decision, pool: &Pool, why: String) {
         let is_taken = |name: &NodeName| {
-            decision.ledger.contains_key(name)
+            decision.ledger.machines.contains_key(name)
+                // Its volume would be an empty folder on another machine.
+                || self.load.tied.contains_key(name.as_str())
                 || self.load.nodes.contains_key(name.as_str())
                 || self.spec.node(name).is_some()
         };
         let Some(node) = pool.name.nodes().find(|name| !is_taken(name)) else { return };
-        decision.ledger.insert(node.clone(), Machine::new(&pool.name, State::Joining));
+        decision.ledger.machines.insert(node.clone(), Machine::new(pool, State::Joining));
         decision.add.push(Move { node, pool: pool.name.clone(), why });
         self.coming.push(self.empty[&pool.name].clone());
     }
@@ -165,11 +230,15 @@ impl<'a> Round<'a> {
     /// Removes at most one node, so that the next round sees where its pods have gone.
     fn shrink(&self, decision: &mut Decision, rooms: Vec<Room<'_>>) {
         let pool_of = |name: &str| {
-            let machine = decision.ledger.get(&NodeName::new(name).ok()?).filter(|it| it.state == State::Member)?;
+            let name = NodeName::new(name).ok().filter(|name| !self.is_stale(name))?;
+            let machine = decision.ledger.machines.get(&name).filter(|it| it.state == State::Member)?;
             self.spec.pool(&machine.pool)
         };
+        // A broken node is no reason to remove a working one.
         let members = |pool: &Pool| {
-            decision.ledger.values().filter(|it| it.pool == pool.name && it.state == State::Member).count()
+            machines(&decision.ledger, pool)
+                .filter(|(name, it)| it.state == State::Member && self.is_open(name))
+                .count()
         };
         let mut surplus: BTreeMap<&PoolName, usize> =
             self.spec.pools.iter().map(|pool| (&pool.name, members(pool).saturating_sub(pool.min))).collect();
@@ -185,9 +254,9 @@ impl<'a> Round<'a> {
             .filter_map(|(name, it)| Some((pool_of(&name)?, NodeName::new(name).ok()?, it)))
             .collect();
         // Machines that fail to join or to leave must not keep all others for ever.
-        let mut may_remove = decision.add.iter().all(|it| decision.ledger[&it.node].failed_since.is_some());
+        let mut may_remove = decision.add.iter().all(|it| decision.ledger.machines[&it.node].failed_since.is_some());
         for (pool, node, verdict) in verdicts {
-            let Some(machine) = decision.ledger.get_mut(&node) else { continue };
+            let Some(machine) = decision.ledger.machines.get_mut(&node) else { continue };
             machine.idle_since = verdict.is_ok().then(|| machine.idle_since.unwrap_or(self.now));
             let left = i64::from(pool.idle.seconds()) - (self.now - machine.idle_since.unwrap_or(self.now));
             let (list, why) = match verdict {
@@ -206,53 +275,6 @@ impl<'a> Round<'a> {
     }
 }
 
-/// All of its machines count, also those that are broken or leaving.
-fn size(ledger: &Ledger, pool: &Pool) -> usize {
-    ledger.values().filter(|machine| machine.pool == pool.name).count()
-}
-
-/// What a new node of this pool will look like. One that it has already tells best.
-fn empty_room<'a>(spec: &ClusterSpec, pool: &Pool, rooms: &[Room<'a>]) -> Room<'a> {
-    let mut wanted = NodeSpec::new(NodeName::new("new").expect("a constant"), [0, 0, 0, 0].into(), Role::Worker);
-    pool.apply_to(&mut wanted);
-    let is_member =
-        |room: &&Room<'_>| room.node.is_ready && room.node.labels.get(LABEL).is_some_and(|it| it == pool.name.as_str());
-    let mut node = rooms.iter().find(is_member).map_or_else(|| estimate(pool, rooms), |room| Node::clone(&room.node));
-    node.labels.extend(wanted.labels.iter().map(|(key, value)| (key.to_string(), value.to_string())));
-    node.labels.extend(wanted.zone.iter().map(|zone| ("topology.kubernetes.io/zone".to_owned(), zone.to_string())));
-    // No real node has this name, so nothing that is tied to one selects it.
-    node.name = "(new)".to_owned();
-    node.labels
-        .values_mut()
-        .filter(|value| rooms.iter().any(|it| it.node.name == **value))
-        .for_each(|it| it.clone_from(&node.name));
-    node.labels.insert(HOSTNAME.to_owned(), node.name.clone());
-    (node.taints, node.is_ready, node.is_cordoned) = (taints::of(spec, &wanted), true, false);
-    // The pods of DaemonSets are tied to their nodes, which hides the affinity of their template.
-    let comes = |pod: &&Pod| {
-        let anywhere = Placement { selectors: Vec::new(), ..pod.placement.clone() };
-        anywhere.allows(&node.name, &node.labels, &node.taints)
-    };
-    let examples = rooms.iter().find(is_member).map_or(rooms, std::slice::from_ref);
-    let daemons =
-        examples.iter().flat_map(|room| room.pods.iter().copied()).filter(|pod| pod.workload.starts_with("DaemonSet/"));
-    let daemons: BTreeMap<_, &Pod> = daemons.map(|pod| ((&pod.namespace, &pod.workload), pod)).collect();
-    let daemons: Vec<&Pod> = daemons.into_values().filter(comes).collect();
-    let mut room = Room::new(Cow::Owned(node));
-    daemons.into_iter().for_each(|pod| room.put(pod));
-    room
-}
-
-/// Linux and the kubelet keep some of a machine's memory. The rest is as on other nodes.
-fn estimate(pool: &Pool, rooms: &[Room<'_>]) -> Node {
-    let Some(other) = rooms.first().map(|room| &room.node) else { return Node::default() };
-    let size = Size { memory: pool.size.memory / 10 * 9, ..pool.size };
-    let same = ["pods", "ephemeral-storage"].map(|name| (name.to_owned(), other.allocatable.get(name)));
-    let labels =
-        ["kubernetes.io/os", "kubernetes.io/arch"].into_iter().filter_map(|key| other.labels.get_key_value(key));
-    Node {
-        labels: labels.map(|(key, value)| (key.clone(), value.clone())).collect(),
-        allocatable: Resources { size, other: same.into() },
-        ..Node::default()
-    }
+fn machines<'a>(ledger: &'a Ledger, pool: &Pool) -> impl Iterator<Item = (&'a NodeName, &'a Machine)> {
+    ledger.machines.iter().filter(|(_, machine)| machine.pool == pool.name)
 }

@@ -2,8 +2,10 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::fmt;
 
 use crate::model::load::{Load, Node, Pod, Resources, Size};
+use crate::model::placement::Rule;
 
 /// A node isn't idle if its pods request this share of its CPU or memory.
 const BUSY: f64 = 0.5;
@@ -13,14 +15,37 @@ const BUSY: f64 = 0.5;
 pub struct Room<'a> {
     pub node: Cow<'a, Node>,
     pub pods: Vec<&'a Pod>,
-    taken: Resources,
+    pub taken: Resources,
+    /// Extended resources that a new node doesn't offer yet, because their device plugin is still starting.
+    pub expected: Resources,
     /// Whether it would get pods that it doesn't have yet.
     is_needed: bool,
 }
 
+/// Why a node doesn't take a pod.
+pub enum Misfit<'a> {
+    Closed,
+    Labels,
+    Taint(&'a str),
+    Resource(&'a str),
+    Neighbour,
+}
+
+impl fmt::Display for Misfit<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Closed => write!(f, "is cordoned or not ready"),
+            Self::Labels => write!(f, "doesn't match its node selector, node affinity or volumes"),
+            Self::Taint(key) => write!(f, "has the taint {key}"),
+            Self::Resource(name) => write!(f, "has too little {name}"),
+            Self::Neighbour => write!(f, "has a pod that conflicts with its host ports or anti-affinity"),
+        }
+    }
+}
+
 impl<'a> Room<'a> {
     pub fn new(node: Cow<'a, Node>) -> Self {
-        Self { node, pods: Vec::new(), taken: Resources::default(), is_needed: false }
+        Self { node, pods: Vec::new(), taken: Resources::default(), expected: Resources::default(), is_needed: false }
     }
 
     /// All nodes with their pods.
@@ -47,17 +72,36 @@ impl<'a> Room<'a> {
     }
 
     pub fn takes(&self, pod: &Pod) -> bool {
+        self.misfit(pod).is_none()
+    }
+
+    pub fn misfit<'b>(&'b self, pod: &'b Pod) -> Option<Misfit<'b>> {
         let Node { name, labels, taints, allocatable, .. } = &*self.node;
         let (free, wanted) = (allocatable.size.with(self.taken.size, u64::saturating_sub), pod.requests.size);
-        let has =
-            |(name, amount): (&String, &u64)| *amount <= allocatable.get(name).saturating_sub(self.taken.get(name));
-        wanted.cpu <= free.cpu
-            && wanted.memory <= free.memory
-            && self.node.is_open()
-            && (self.pods.len() as u64) < allocatable.get("pods")
-            && pod.requests.other.iter().all(has)
-            && pod.placement.allows(name, labels, taints)
-            && !self.pods.iter().any(|other| repels(pod, other) || repels(other, pod))
+        let left = |name: &str| allocatable.get(name).max(self.expected.get(name)).saturating_sub(self.taken.get(name));
+        if !self.node.is_open() {
+            Some(Misfit::Closed)
+        } else if !pod.placement.selects(name, labels) {
+            Some(Misfit::Labels)
+        } else if let Some(taint) = pod.placement.untolerated(taints) {
+            Some(Misfit::Taint(&taint.key))
+        } else if wanted.cpu > free.cpu {
+            Some(Misfit::Resource("cpu"))
+        } else if wanted.memory > free.memory {
+            Some(Misfit::Resource("memory"))
+        } else if self.pods.len() as u64 >= allocatable.get("pods") {
+            Some(Misfit::Resource("room for pods"))
+        } else if let Some((name, _)) = pod.requests.other.iter().find(|(name, amount)| **amount > left(name)) {
+            Some(Misfit::Resource(name))
+        } else {
+            self.pods.iter().any(|other| repels(pod, other) || repels(other, pod)).then_some(Misfit::Neighbour)
+        }
+    }
+
+    /// If tainted nodes count as empty, a spread constraint may allow only one pod of a workload per node.
+    fn spreads(&self, pod: &Pod) -> bool {
+        let is_sibling = |other: &&Pod| (&other.namespace, &other.workload) == (&pod.namespace, &pod.workload);
+        pod.placement.unevaluated != Some(Rule::AllNodesSpread) || !self.pods.iter().any(is_sibling)
     }
 
     fn movable(&self) -> impl Iterator<Item = &'a Pod> {
@@ -73,16 +117,27 @@ impl<'a> Room<'a> {
 
     /// Why it must stay, even if other nodes have room.
     fn kept(&self) -> Option<String> {
-        let unknown = |pod: &Pod| pod.placement.has_more.then_some("has rules that only the scheduler can evaluate");
         if !self.node.is_open() {
             Some("it's cordoned or not ready".to_owned())
         } else if self.is_needed || self.share() >= BUSY {
             Some("its capacity is needed".to_owned())
-        } else if let Some(volume) = &self.node.volume {
-            Some(format!("it has the volume {volume}"))
         } else {
-            self.movable().find_map(|pod| Some(format!("pod {pod} {}", pod.pinned.or(unknown(pod))?)))
+            self.pinned()
         }
+    }
+
+    /// What would be lost with it.
+    pub fn pinned(&self) -> Option<String> {
+        if let Some(volume) = &self.node.volume {
+            return Some(format!("it has the volume {volume}"));
+        }
+        self.movable().find_map(|pod| match (pod.pinned, pod.placement.unevaluated) {
+            (Some(why), _) => Some(format!("pod {pod} {why}")),
+            (None, Some(rule)) if rule.pins() && !pod.is_safe_to_evict => {
+                Some(format!("kbootstrap doesn't evaluate the {rule} of pod {pod}"))
+            }
+            (None, _) => None,
+        })
     }
 }
 
@@ -101,6 +156,7 @@ pub fn could_go(
 ) -> Vec<(String, Result<(), String>)> {
     // Pods move to the first room that takes them, so to nodes that stay anyway.
     rooms.sort_by_cached_key(|room| (is_candidate(&room.node.name), std::cmp::Reverse((room.share() * 1e6) as u64)));
+    rooms.iter_mut().for_each(|room| room.expected = Resources::default());
     let mut verdicts = Vec::new();
     for at in (0..rooms.len()).rev() {
         let name = rooms[at].node.name.clone();
@@ -113,7 +169,7 @@ pub fn could_go(
             let mut pods: Vec<&Pod> = room.movable().collect();
             largest_first(&mut pods);
             for pod in pods {
-                let Some(to) = rooms.iter().position(|other| other.takes(pod)) else {
+                let Some(to) = rooms.iter().position(|other| other.takes(pod) && other.spreads(pod)) else {
                     return Some(format!("no other node has room for pod {pod}"));
                 };
                 before.push((to, rooms[to].clone()));

@@ -1,20 +1,23 @@
 use proptest::prelude::*;
 use serde_json::{from_value, json};
 
-use super::autoscale::{Decision, Move, decide};
-use super::{cost::cost, records::PATIENCE};
+use super::autoscale::{Decision, Move, decide, drain};
+use super::records::{PATIENCE, is_foreign, obstacle};
+use super::{cost::cost, template::STARTING};
 use crate::inventory::{Places, parse};
 use crate::model::{
     cluster::ClusterSpec,
+    facts::{ClusterIdentity, Kubernetes},
     ledger::{Ledger, Machine, State},
     load::{Container, Load, Node, Pod, Resources, Size, Waiting},
-    placement::HOSTNAME,
-    pool::LABEL,
+    placement::{HOSTNAME, Rule},
+    pool::{LABEL, Source},
     price::Price,
 };
 use crate::render::taints;
 
 const GIB: u64 = 1 << 30;
+const GPU: &str = "example.com/gpu";
 
 /// A control plane for 10, the worker w1 for 40, and a pool. All machines have 2 CPUs and 16 GiB.
 struct World {
@@ -51,7 +54,7 @@ impl World {
             };
             load.nodes.insert(live.name.clone(), live);
         }
-        Self { spec, load, ledger: Ledger::new() }
+        Self { spec, load, ledger: Ledger::default() }
     }
 
     /// Without a node, it waits.
@@ -71,7 +74,23 @@ impl World {
     }
 
     fn record(&mut self, name: &str, state: State) -> &mut Machine {
-        self.ledger.entry(name.parse().unwrap()).insert_entry(Machine::new(&"web".parse().unwrap(), state)).into_mut()
+        let machine = Machine { created: true, ..Machine::new(&self.spec.pools[0], state) };
+        self.ledger.machines.entry(name.parse().unwrap()).insert_entry(machine).into_mut()
+    }
+
+    fn node(&mut self, name: &str) -> &mut Node {
+        self.load.nodes.get_mut(name).unwrap()
+    }
+
+    fn unlist(&mut self, name: &str) {
+        self.spec.nodes.retain(|node| node.name.as_str() != name);
+    }
+
+    /// As after `node remove`. Its record stays.
+    fn leave(&mut self, name: &str) {
+        self.unlist(name);
+        self.load.nodes.remove(name);
+        self.load.pods.retain(|pod| pod.node.as_deref() != Some(name));
     }
 
     fn round(&mut self, now: i64) -> Decision {
@@ -83,6 +102,10 @@ impl World {
 
 fn names(moves: &[Move]) -> Vec<&str> {
     moves.iter().map(|it| it.node.as_str()).collect()
+}
+
+fn problems(decision: &Decision) -> Vec<&str> {
+    decision.problems.iter().map(|it| it.name.as_str()).collect()
 }
 
 #[test]
@@ -114,17 +137,23 @@ fn pods_that_no_new_node_helps_get_none() {
         assert_eq!(decision.add.is_empty(), !decision.unhelped.is_empty());
         decision.unhelped.first().map(|it| it.why.clone()).unwrap_or_default()
     };
-    let (taint, no_fit) = ("taints = ['gpu=a:NoSchedule']", "doesn't fit on a new node");
+    let taint = "taints = ['gpu=a:NoSchedule']";
     assert_eq!(why("", &|pod| pod.requests.size.cpu = 1900), "");
-    assert!(why("", &|pod| pod.requests.size.cpu = 1901).contains(no_fit));
-    assert!(why("", &|pod| pod.requests.size.memory = 16 * GIB).contains(no_fit));
-    assert!(why("", &|pod| pod.requests.other = [("example.com/gpu".into(), 1)].into()).contains(no_fit));
-    assert!(why(taint, &|_| ()).contains(no_fit));
+    assert!(
+        why("", &|pod| pod.requests.size.cpu = 1901)
+            .contains("doesn't fit on a new node of any pool: web has too little cpu")
+    );
+    assert!(why("", &|pod| pod.requests.size.memory = 16 * GIB).contains("too little memory"));
+    assert!(why("", &|pod| pod.requests.other = [(GPU.into(), 1)].into()).contains(GPU));
+    assert!(why(taint, &|_| ()).contains("has the taint gpu"));
     assert_eq!(
         why(taint, &|pod| pod.placement.tolerations = from_value(json!([{"key": "gpu", "value": "a"}])).unwrap()),
         ""
     );
-    assert!(why("", &|pod| pod.placement.node_labels = [(HOSTNAME.into(), "w1".into())].into()).contains(no_fit));
+    assert!(
+        why("", &|pod| pod.placement.node_labels = [(HOSTNAME.into(), "w1".into())].into()).contains("node selector")
+    );
+    assert!(why("", &|pod| pod.placement.unevaluated = Some(Rule::SameNode)).contains("pod affinity"));
     assert_eq!(why("", &|pod| pod.placement.node_labels = [(LABEL.into(), "web".into())].into()), "");
     let unbound = "pod has unbound immediate PersistentVolumeClaims";
     assert!(
@@ -174,13 +203,22 @@ fn nodes_with_data_or_work_stay() {
         world.round(0);
         change(&mut world);
         let decision = world.round(600);
-        assert_eq!(decision.remove.is_empty(), world.ledger.values().all(|it| it.idle_since.is_none()));
+        assert_eq!(decision.remove.is_empty(), world.ledger.machines.values().all(|it| it.idle_since.is_none()));
         decision.keep.first().map(|it| it.why.clone()).unwrap_or_default()
     };
     assert_eq!(why(&|world| world.pod("web-1", 1500).stays = true), "");
     assert_eq!(why(&|world| world.pod("web-1", 1).requests.size.cpu = 1000), "its capacity is needed");
     assert!(why(&|world| world.pod("web-1", 1).pinned = Some("has an emptyDir")).ends_with("has an emptyDir"));
-    assert!(why(&|world| world.pod("web-1", 1).placement.has_more = true).contains("only the scheduler"));
+    let spread = |rule: Rule, is_safe_to_evict: bool| {
+        why(&|world| {
+            world.pod("w1", 1);
+            let pod = world.pod("web-1", 1);
+            (pod.placement.unevaluated, pod.is_safe_to_evict) = (Some(rule), is_safe_to_evict);
+        })
+    };
+    assert!(spread(Rule::ZoneSpread, false).contains("doesn't evaluate the topology spread"));
+    assert_eq!([spread(Rule::ZoneSpread, true), spread(Rule::NodeSpread, false)], ["", ""]);
+    assert!(spread(Rule::AllNodesSpread, false).starts_with("no other node has room"));
     assert!(why(&|world| world.load.nodes.get_mut("web-1").unwrap().volume = Some("pv".into())).contains("volume pv"));
     assert!(why(&|world| world.load.nodes.get_mut("web-1").unwrap().is_ready = false).contains("not ready"));
     let same_port = |world: &mut World| {
@@ -198,7 +236,7 @@ fn two_nodes_do_not_count_on_the_same_room() {
         world.pod(node, cpu);
     }
     world.round(0);
-    assert_eq!(world.ledger.values().filter(|it| it.idle_since.is_some()).count(), 1);
+    assert_eq!(world.ledger.machines.values().filter(|it| it.idle_since.is_some()).count(), 1);
 }
 
 #[test]
@@ -209,12 +247,9 @@ fn no_machine_is_forgotten() {
     world.record("web-3", State::Joining).failed_since = Some(0);
     world.record("old-1", State::Member).pool = "old".parse().unwrap();
     let decision = world.round(PATIENCE - 1);
-    assert_eq!(
-        [&decision.add, &decision.remove, &decision.orphans].map(|it| names(it)),
-        [["web-3"], ["web-2"], ["old-1"]]
-    );
+    assert_eq!([names(&decision.add), names(&decision.remove), problems(&decision)], [["web-3"], ["web-2"], ["old-1"]]);
     assert_eq!(names(&world.round(PATIENCE).remove), ["web-2", "web-3"]);
-    assert_eq!(world.ledger.len(), 4, "only a deletion ends a record");
+    assert_eq!(world.ledger.machines.len(), 4, "only a deletion ends a record");
 }
 
 #[test]
@@ -229,6 +264,163 @@ fn machines_in_use_are_never_deleted() {
     world.spec.nodes.pop();
     let refused = decide(&world.spec, &world.load, &world.ledger, 0).unwrap_err();
     assert!(refused.message().contains("not in the inventory"), "{refused}");
+}
+
+#[test]
+fn a_rule_that_is_not_evaluated_is_named() {
+    let mut world = World::new(0, "");
+    world.pod("", 100).placement.unevaluated = Some(Rule::ZoneAntiAffinity);
+    assert!(world.round(60).unhelped[0].why.starts_with("kbootstrap doesn't evaluate its anti-affinity"));
+}
+
+#[test]
+fn the_drain_accepts_what_annotations_allow() {
+    let (mut world, name) = (World::new(1, ""), "web-1".parse().unwrap());
+    world.pod("w1", 1).is_safe_to_evict = true;
+    assert!(!drain(&world.spec, &world.load, &name).delete_emptydir_data);
+    world.pod("web-1", 1).is_safe_to_evict = true;
+    assert!(drain(&world.spec, &world.load, &name).delete_emptydir_data);
+}
+
+#[test]
+fn state_that_is_not_known_to_be_ours_is_foreign() {
+    let ours = ClusterIdentity::lab(1);
+    let joined = |cluster: Option<u8>| {
+        let identity = cluster.map(ClusterIdentity::lab);
+        Kubernetes { identity, configs: vec!["kubelet.conf".into()], ..Kubernetes::default() }
+    };
+    let machines = [Kubernetes::default(), joined(Some(1)), joined(Some(2)), joined(None)];
+    assert_eq!(machines.map(|it| is_foreign(&it, Some(&ours))), [false, false, true, true]);
+}
+
+#[test]
+fn a_volume_keeps_the_machine_and_the_name_of_a_removed_node() {
+    let mut world = World::new(1, "min = 1");
+    world.round(0);
+    world.leave("web-1");
+    world.load.tied = [("web-1".into(), "pv".into()), ("web-2".into(), "older".into())].into();
+    let decision = world.round(1);
+    assert_eq!((names(&decision.add), decision.remove.len()), (vec!["web-3"], 0));
+    assert!(decision.problems[0].why.contains("volume pv"));
+    world.load.tied.clear();
+    assert_eq!(names(&world.round(2).remove), ["web-1"]);
+}
+
+#[test]
+fn a_removal_continues_only_while_nothing_pins_the_node() {
+    let mut world = World::new(1, "");
+    let machine = world.record("web-1", State::Leaving).clone();
+    world.node("web-1").is_cordoned = true;
+    world.pod("web-1", 1).pinned = Some("is part of a running Job");
+    let decision = world.round(0);
+    assert!(decision.remove.is_empty() && decision.problems[0].why.contains("Job"), "{decision:?}");
+    world.load.pods.clear();
+    assert_eq!(names(&world.round(1).remove), ["web-1"]);
+    world.spec.nodes[2].pool = None;
+    assert!(obstacle(&world.spec, &world.load, &world.spec.nodes[2].name, &machine).is_some());
+}
+
+#[test]
+fn records_outlast_a_change_between_spares_and_programs() {
+    let mut world = World::new(1, "");
+    let programs = std::mem::replace(&mut world.spec.pools[0].source, Source::Spares(Vec::new()));
+    world.record("web-2", State::Joining);
+    world.record("web-3", State::Member);
+    let decision = world.round(0);
+    assert!(decision.add.is_empty() && decision.remove.is_empty(), "{decision:?}");
+    assert_eq!(problems(&decision), ["web-2", "web-3"]);
+    world.spec.pools[0].source = programs;
+    assert_eq!(names(&world.round(1).remove), ["web-2", "web-3"]);
+    assert_eq!(world.ledger.machines.values().map(|it| it.created).collect::<Vec<_>>(), [false, true, true]);
+}
+
+#[test]
+fn broken_members_are_no_surplus() {
+    let mut world = World::new(3, "min = 1");
+    world.node("web-2").is_ready = false;
+    world.load.nodes.remove("web-3");
+    world.round(0);
+    let decision = world.round(600);
+    assert_eq!((decision.remove.len(), problems(&decision)), (0, vec!["web-2", "web-3"]));
+    assert!(decision.problems[0].hint.ends_with("kbootstrap node remove web-2 --dead"));
+}
+
+#[test]
+fn nodes_of_an_old_backup_are_only_reported() {
+    let mut world = World::new(2, "min = 1");
+    world.record("web-1", State::Leaving);
+    world.node("web-1").is_ready = false;
+    world.unlist("web-1");
+    world.unlist("web-2");
+    let decision = world.round(0);
+    assert_eq!([names(&decision.add), names(&decision.remove)], [vec!["web-3"], vec![]]);
+    assert_eq!(problems(&decision), ["web-1", "web-2"]);
+}
+
+#[test]
+fn a_new_node_lacks_the_own_labels_of_a_member() {
+    let mut world = World::new(1, "");
+    world.node("web-1").labels.insert("disk".into(), "ssd".into());
+    world.pod("web-1", 2000);
+    world.pod("", 100).placement.node_labels = [("disk".into(), "ssd".into())].into();
+    assert!(world.round(60).add.is_empty());
+}
+
+#[test]
+fn a_disproved_estimate_counts_again_only_for_another_size() {
+    let mut world = World::new(1, "");
+    world.node("web-1").allocatable.size.cpu = 1500;
+    let daemon = world.pod("web-1", 100);
+    (daemon.stays, daemon.workload) = (true, "DaemonSet/agent".into());
+    world.pod("w1", 2000);
+    world.pod("", 1401);
+    assert!(world.round(60).add.is_empty());
+    world.leave("web-1");
+    assert!(world.round(70).add.is_empty());
+    world.spec.pools[0].size.cpu = 4000;
+    assert_eq!(world.round(80).add.len(), 1);
+}
+
+#[test]
+fn members_of_an_earlier_size_are_no_examples() {
+    let mut world = World::new(1, "");
+    world.pod("", 3000);
+    assert!(world.round(60).add.is_empty());
+    world.spec.pools[0].size.cpu = 4000;
+    assert_eq!(names(&world.round(70).add), ["web-2"]);
+}
+
+#[test]
+fn a_failing_pool_pauses_and_the_next_one_helps() {
+    let other = "[[pool]]\nname = 'more'\ncpu = 2\nmemory = '16Gi'\nmax = 1\ncreate = 'a'\ndelete = 'b'";
+    let mut world = World::new(0, other);
+    for node in ["w1", "", ""] {
+        world.pod(node, 2000);
+    }
+    world.record("web-1", State::Joining).failed_since = Some(0);
+    let decision = world.round(60);
+    assert_eq!(names(&decision.add), ["web-1", "more-1"]);
+    assert!(decision.unhelped[0].why.starts_with("pool web is paused"));
+    assert_eq!(names(&world.round(PATIENCE).remove), ["web-1"]);
+    world.ledger.machines.retain(|_, machine| machine.state != State::Leaving);
+    assert_eq!(names(&world.round(PATIENCE + 599).add), ["more-1"]);
+    assert_eq!(names(&world.round(PATIENCE + 600).add), ["more-1", "web-1"]);
+}
+
+#[test]
+fn pods_wait_for_the_device_plugin_of_a_new_node() {
+    let mut world = World::new(2, "idle = '5s'");
+    world.node("web-1").allocatable.other.insert(GPU.into(), 1);
+    world.node("web-2").ready_since = 1000;
+    for node in ["web-1", ""] {
+        world.pod(node, 1).requests.other = [(GPU.into(), 1)].into();
+    }
+    for now in [1000, 1100] {
+        let Decision { add, remove, unhelped, .. } = world.round(now);
+        assert_eq!((add.len(), remove.len(), unhelped.len()), (0, 0, 0));
+    }
+    let decision = world.round(1000 + STARTING);
+    assert!(decision.add.is_empty() && decision.unhelped[0].why.contains(GPU), "{decision:?}");
 }
 
 #[test]

@@ -36,7 +36,7 @@ func main() {
 		if err := backend.CreateBucket(context.Background(), "backups"); err != nil {
 			log.Fatal(err)
 		}
-		log.Fatal(http.ListenAndServe(os.Args[1], gofakes3.New(backend, gofakes3.WithV4Auth(keys)).Server()))
+		log.Fatal(http.ListenAndServe(os.Args[1], gofakes3.New(memory{backend}, gofakes3.WithV4Auth(keys)).Server()))
 	}
 	signature.StoreKeys(keys)
 	log.Fatal(http.ListenAndServe(os.Args[1], http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -59,6 +59,16 @@ func main() {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 		}
 	})))
+}
+
+type memory struct{ *s3mem.Backend }
+
+// ListBucket takes an empty delimiter for none, as S3 does. The module would list nothing.
+func (m memory) ListBucket(ctx context.Context, name string, prefix *gofakes3.Prefix, page gofakes3.ListBucketPage) (*gofakes3.ObjectList, error) {
+	if prefix != nil && prefix.Delimiter == "" {
+		prefix.HasDelimiter = false
+	}
+	return m.Backend.ListBucket(ctx, name, prefix, page)
 }
 
 // put writes the body, if it is what was signed.

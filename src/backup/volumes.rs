@@ -10,14 +10,14 @@ use crate::{
         observe::Read,
         volume::{Results, Snapshots},
     },
-    render::volumes::{FAILURES, GOOD, RESTIC_PATH, SERVICE, TIMER},
+    render::volumes::{FAILURES, GOOD, RESTIC_PATH, SAVED, SERVICE, STARTED, TIMER},
     shell,
     transport::Effect,
 };
 
 /// What to read on a node to learn about its backups.
 pub fn read() -> Read {
-    facts::read_results(TIMER, GOOD, &FAILURES)
+    facts::read_results(TIMER, SERVICE, GOOD, &FAILURES, STARTED)
 }
 
 /// Whether all nodes back up their volumes, in one line. A node has no results if its answer is invalid.
@@ -47,7 +47,13 @@ pub fn health(all: &BTreeMap<&NodeName, Option<Results>>, now: i64) -> (bool, St
 pub async fn take(connection: &dyn Effect) -> Result<u64, BackupError> {
     let script = shell::file(
         include_str!("volumes/take.sh"),
-        &[("kb_restic", &RESTIC_PATH), ("kb_service", &SERVICE), ("kb_good", &GOOD), ("kb_failure", &FAILURES[0])],
+        &[
+            ("kb_restic", &RESTIC_PATH),
+            ("kb_service", &SERVICE),
+            ("kb_good", &GOOD),
+            ("kb_failure", &FAILURES[0]),
+            ("kb_saved", &SAVED),
+        ],
     );
     let count = run(connection, &script, Duration::from_secs(24 * 3600)).await?;
     String::from_utf8_lossy(&count).trim().parse().map_err(|_| BackupError("its answer is invalid".to_owned()))

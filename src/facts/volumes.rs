@@ -19,9 +19,15 @@ use crate::{
 const RESULTS: &str = "volume-backups";
 const FOLDERS: &str = "volume-folders";
 
-pub fn read_results(timer: &str, good: &str, failures: &[&str]) -> Read {
-    let values: [(&str, &dyn std::fmt::Display); 3] =
-        [("kb_timer", &timer), ("kb_good", &good), ("kb_failures", &failures.join(" "))];
+/// `started` counts as a failure unless the service runs.
+pub fn read_results(timer: &str, service: &str, good: &str, failures: &[&str], started: &str) -> Read {
+    let values: [(&str, &dyn std::fmt::Display); 5] = [
+        ("kb_timer", &timer),
+        ("kb_service", &service),
+        ("kb_good", &good),
+        ("kb_failures", &failures.join(" ")),
+        ("kb_started", &started),
+    ];
     Read::Command { id: RESULTS.to_owned(), script: shell::file(include_str!("volumes/results.sh"), &values) }
 }
 

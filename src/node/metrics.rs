@@ -20,7 +20,7 @@ pub fn script() -> String {
         backups("volume_backup", volumes::TIMER_PATH, volumes::GOOD, volumes::FAILURES),
     ];
     let list = shell::function("kb_certificates", &certificates::script());
-    let write = shell::file(WRITE, &[("kb_metrics", &"/run/kube-metrics/kbootstrap.prom")]);
+    let write = shell::with_library(&shell::file(WRITE, &[("kb_metrics", &"/run/kube-metrics/kbootstrap.prom")]));
     ["#!/bin/sh\n", HEADER, &list, &shell::function("kb_all_backups", &backups.join("\n")), &write, "\n"].concat()
 }
 
@@ -50,7 +50,7 @@ mod tests {
         let backups = format!("kb_backups backup {} {} {}", at("timer"), at("good"), at("bad"));
         let script = shell::function("kb_certificates", &format!("cat {}", at("listed")))
             + &shell::function("kb_all_backups", &backups)
-            + &shell::file(WRITE, &[("kb_metrics", &at("out"))]);
+            + &shell::with_library(&shell::file(WRITE, &[("kb_metrics", &at("out"))]));
         let metrics = || {
             sh_with(&script, &[("PATH", &path)]).unwrap();
             let all = fs::read_to_string(at("out")).unwrap();

@@ -29,9 +29,10 @@ fn judge(input: &Input<'_>, name: &NodeName, is_off: bool) -> Verdict {
     if node.is_fenced() == is_off {
         return Verdict::Satisfied;
     }
-    let seen = match input.observations.get(name) {
-        Some(Observation::Seen(seen)) => Some(&seen.facts.identity.machine_id),
-        _ => None,
+    let (seen, silence) = match input.observations.get(name) {
+        Some(Observation::Seen(seen)) => (Some(&seen.facts.identity.machine_id), "another machine answers"),
+        Some(Observation::Unknown { error, .. }) => (None, error.as_str()),
+        None => (None, "not tried"),
     };
     let power_off = "power it off first: otherwise two nodes could write to the same volume";
     if is_off && seen == Some(&node.machine_id) {
@@ -49,7 +50,7 @@ fn judge(input: &Input<'_>, name: &NodeName, is_off: bool) -> Verdict {
         disrupts: is_off.then(|| {
             format!(
                 "{name} is treated as powered off, which kbootstrap can't check: if it's only cut off or paused, its volumes \
-                 get a second writer, which destroys data"
+                 get a second writer, which destroys data. SSH: {silence}"
             )
         }),
     })

@@ -65,7 +65,7 @@ fn runs(step: &str, title: &str, ops: Vec<Op>) -> Item {
 
 /// The op that waits for the storage system before a node is cordoned. Afterwards, the node itself may be what that waits for.
 fn storage_wait(spec: &ClusterSpec, node: Option<&LiveNode>) -> Option<Op> {
-    let wait = spec.drain_wait.as_ref().filter(|_| node.is_some_and(|node| !node.cordoned))?;
+    let wait = spec.drain_wait.as_ref().filter(|_| node.is_some_and(|node| !node.is_left_cordoned()))?;
     let call = ClusterOp::Await(wait.clone());
     Some(op::cluster("storage.wait", format!("wait until {wait}"), call, wait.timeout.seconds()))
 }

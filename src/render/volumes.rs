@@ -23,6 +23,10 @@ pub const PASSWORD_PATH: &str = "/etc/kbootstrap/volumes-password";
 pub const GOOD: &str = "/var/lib/kbootstrap/volumes/last-good";
 /// Like [`schedule::FAILURES`].
 pub const FAILURES: [&str; 2] = ["/run/kube-volume-backup/failure", "/var/lib/kbootstrap/volumes/last-failure"];
+/// The same for a run that hasn't succeeded yet. Only this is left after a power failure.
+pub const STARTED: &str = "/var/lib/kbootstrap/volumes/started";
+/// For each volume, when it was saved by a run that has failed for others.
+pub const SAVED: &str = "/var/lib/kbootstrap/volumes/saved";
 pub const CACHE: &str = "/var/cache/kube-volume-backup";
 
 /// Runs restic on the repository.
@@ -64,6 +68,9 @@ pub fn script(node: &NodeSpec, backups: &VolumeBackups) -> String {
             ("kb_provisioner", &PROVISIONER),
             ("kb_except", &except.join(" ")),
             ("kb_keep", &backups.schedule.keep),
+            ("kb_calendar", &backups.schedule.calendar),
+            ("kb_started", &STARTED),
+            ("kb_saved", &SAVED),
             ("kb_good", &GOOD),
             ("kb_failure", &FAILURES[0]),
             ("kb_kept_failure", &FAILURES[1]),

@@ -15,6 +15,13 @@ kb_until() {
   done
 }
 
+# kb_next_elapse CALENDAR TIME: prints the first time in a timer's schedule after this one, both as Unix time. Fails if there is none.
+kb_next_elapse() (
+  # Its last form is in UTC, which `date` can't mistake for another zone.
+  kb_next=$(systemd-analyze calendar --base-time="@$2" -- "$1" | sed -nE 's/^ *(Next elapse|\(in UTC\)): //p' | tail -n 1)
+  [ -n "$kb_next" ] && [ "$kb_next" != never ] && date -d "$kb_next" +%s
+)
+
 # kb_write PATH MODE OWNER COMMAND…: writes the command's output to a file, or leaves the file as it was. Creates missing
 # parent folders. Daemons ignore the name of the draft.
 kb_write() (

@@ -151,6 +151,7 @@ impl<'a> Volumes<'a> {
         assert_eq!(self.checksum(), self.saved_checksum());
         lab.assert_plan_is_empty(&inventory);
         assert!(lab.kb("volume backup").success().contains("w2  1 saved"));
+        lab.root("cp1", "/etc/kbootstrap/restic check --read-data");
     }
 
     /// The provisioner takes the restored volume for its own.

@@ -13,7 +13,7 @@ use crate::{
 ///
 /// Kubernetes can't tell a dead node from one that is cut off, so it keeps its StatefulSets' pods and volumes there. This tells
 /// it that the node is off. First make sure of that: if the node still runs, its volumes get two writers. Refuses if the node
-/// answers over SSH or is Ready. The node stays in the cluster and in the inventory.
+/// is Ready or accepts the login. The node stays in the cluster and in the inventory.
 #[derive(Debug, Args)]
 #[command(allow_missing_positional = true, after_help = "Example: kbootstrap node fence w3")]
 pub struct Fence {

@@ -34,11 +34,8 @@ kb_backups() {
   else
     kb_since=$(stat -c %Y "$kb_timer")
   fi
-  # The first time in the schedule after that. Its last form is in UTC, which `date` can't mistake for another zone.
-  kb_due=$(systemd-analyze calendar --base-time="@$kb_since" -- "$(sed -n 's/^OnCalendar=//p' "$kb_timer")" |
-    sed -nE 's/^ *(Next elapse|\(in UTC\)): //p' | tail -n 1)
-  if [ -n "$kb_due" ] && [ "$kb_due" != never ]; then
-    echo "kbootstrap_${kb_name}_due_timestamp_seconds $(date -d "$kb_due" +%s)"
+  if kb_at=$(kb_next_elapse "$(sed -n 's/^OnCalendar=//p' "$kb_timer")" "$kb_since"); then
+    echo "kbootstrap_${kb_name}_due_timestamp_seconds $kb_at"
   fi
 }
 

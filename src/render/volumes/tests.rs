@@ -35,50 +35,88 @@ pub fn spec() -> ClusterSpec {
     parse("x.toml", INVENTORY, &Places::default()).unwrap()
 }
 
-/// Runs the script of w1 with a restic that does this. Returns the calls of restic, and the errors if it has failed.
-fn back_up(restic: &str) -> (Vec<String>, Option<String>) {
-    let (spec, folder) = (spec(), tempfile::tempdir().unwrap());
-    let at = folder.path().display().to_string();
-    let volumes = [("w1", "a", "shop"), ("w2", "b", "shop"), ("w1", "c", "kube-logs"), ("w1", "d", "shop")];
-    let volumes = volumes.map(|(node, name, namespace)| {
-        format!("Bound {PROVISIONER} {node}|pv-{name}|{namespace}|{name}|1Gi|local|ReadWriteOnce|Delete|{at}\n")
-    });
-    let kubectl = format!("case $* in *persistentvolumes*) printf '{}' ;; esac", volumes.concat());
-    let restic = format!("echo \"$*\" >> {at}/calls\n{restic}");
-    let path = programs(folder.path(), &[("kubectl", &kubectl), ("restic", &restic)]);
-    let script = script(&spec.nodes[1], spec.backup.volumes.as_ref().unwrap());
-    let script = script.replace(RESTIC_PATH, "restic").replace(FOLDER, &at).replace("/run/kube-volume-backup", &at);
-    let ended = sh_with(&script, &[("PATH", &path)]);
-    assert_eq!(ended.is_ok(), folder.path().join("last-good").exists());
-    let read = |name: &str| fs::read_to_string(folder.path().join(name)).unwrap();
-    let short = |call: &str| call.split(' ').filter(|word| word.starts_with("pv-") || call.starts_with(word)).collect();
-    (read("calls").lines().map(short).collect(), ended.err().map(|_| read("said")))
+/// The node w1, with fake programs.
+struct Node(tempfile::TempDir);
+
+impl Node {
+    fn new() -> Self {
+        Self(tempfile::tempdir().unwrap())
+    }
+
+    /// Runs its script with a restic and a kubectl that also do this. Returns the calls of restic, and the errors of a failure.
+    fn back_up_with(&self, restic: &str, kubectl: &str) -> (String, Option<String>) {
+        let (spec, folder) = (spec(), self.0.path());
+        let at = folder.display().to_string();
+        let volumes = [("w1", "a", "shop"), ("w2", "b", "shop"), ("w1", "c", "kube-logs"), ("w1", "d", "shop")];
+        let volumes = volumes.map(|(node, name, namespace)| {
+            format!("Bound {PROVISIONER} {node}|pv-{name}|{namespace}|{name}|1Gi|local|ReadWriteOnce|Delete|{at}\n")
+        });
+        let kubectl = format!("case $* in *persistentvolumes*) printf '{}' ;; {kubectl} esac", volumes.concat());
+        let restic = format!("echo \"$*\" >> {at}/calls\n{restic}");
+        let analyze = "echo \"  Next elapse: @$((${2#*@} + 86400))\"";
+        let path = programs(folder, &[("kubectl", &kubectl), ("restic", &restic), ("systemd-analyze", analyze)]);
+        let script = script(&spec.nodes[1], spec.backup.volumes.as_ref().unwrap());
+        let script = script.replace(RESTIC_PATH, "restic").replace(FOLDER, &at).replace("/run/kube-volume-backup", &at);
+        fs::write(folder.join("calls"), "").unwrap();
+        let ended = sh_with(&script, &[("PATH", &path)]);
+        assert_eq!(ended.is_err(), folder.join("started").exists());
+        let read = |name: &str| fs::read_to_string(folder.join(name)).unwrap();
+        let calls = read("calls");
+        let short = |call| {
+            str::split(call, ' ')
+                .enumerate()
+                .filter(|(at, word)| *at == 0 || word.starts_with("pv-") || *word == "0badf00d")
+        };
+        let calls: Vec<&str> = calls.lines().flat_map(short).map(|(_, word)| word).collect();
+        (calls.join(" "), ended.err().map(|_| read("said").trim().to_owned()))
+    }
+
+    fn back_up(&self, restic: &str) -> (String, Option<String>) {
+        self.back_up_with(restic, "")
+    }
 }
 
 #[test]
 fn a_node_saves_only_its_own_volumes() {
-    let (calls, failure) = back_up("");
-    assert_eq!((calls.join(" ").as_str(), failure), ("cat backuppv-a backuppv-d forget prune", None));
+    assert_eq!(Node::new().back_up(""), ("cat backup pv-a backup pv-d forget prune".to_owned(), None));
 }
 
 #[test]
 fn a_repository_is_only_created_if_the_server_has_none() {
-    let answering = |text: &str| back_up(&format!("[ $1 != cat ] || {{ echo '{text}'; exit 1; }}"));
-    assert_eq!(answering("unable to open config file: Stat: The specified key does not exist.").0[1], "init");
-    let (calls, failure) = answering("Stat: Access Denied.");
-    assert_eq!((calls.len(), failure.unwrap().trim()), (1, "can't open the repository: Stat: Access Denied."));
+    let answering = |text: &str| Node::new().back_up(&format!("[ $1 != cat ] || {{ echo '{text}'; exit 1; }}"));
+    assert!(
+        answering("unable to open config file: Stat: The specified key does not exist.").0.starts_with("cat init ")
+    );
+    assert_eq!(
+        answering("Access Denied."),
+        ("cat".to_owned(), Some("can't open the repository: Access Denied.".to_owned()))
+    );
 }
 
 #[test]
-fn one_failure_does_not_stop_other_volumes() {
-    let failing = |why: &str| back_up(&format!("case $* in *pv-a*) echo 'error: open x: {why}'; exit 3 ;; esac"));
+fn a_failing_volume_replaces_no_good_backup() {
+    let node = Node::new();
+    let failing = |why: &str| {
+        node.back_up(&format!(
+            "case $* in *pv-a*) echo 'error: x: {why}'; echo snapshot 0badf00d saved; exit 3 ;; esac"
+        ))
+    };
     let (calls, failure) = failing("input/output error");
-    assert!(calls.contains(&"backuppv-d".to_owned()) && failure.unwrap().starts_with("shop/a: error"));
-    assert_eq!(failing("no such file or directory").1, None);
+    assert_eq!(calls, "cat backup pv-a forget 0badf00d backup pv-d forget prune");
+    assert_eq!(failure.unwrap(), "shop/a: error: x: input/output error");
+    assert_eq!(failing("no such file or directory"), ("cat backup pv-a forget".to_owned(), None));
+    assert_eq!(node.back_up("").0, "cat backup pv-a backup pv-d forget");
 }
 
 #[test]
 fn old_backups_wait_while_another_node_works() {
-    let (calls, failure) = back_up("[ $1 != forget ] || { echo 'repository is already locked by PID 1'; exit 1; }");
-    assert_eq!((&calls[3..], failure), (&["forget".to_owned(), "unlock".to_owned()][..], None));
+    let (calls, failure) = Node::new().back_up("[ $1 != forget ] || { echo 'repository is already locked'; exit 1; }");
+    assert!(calls.ends_with("forget unlock") && failure.is_none(), "{calls}");
+}
+
+#[test]
+fn a_pod_cannot_name_the_container_of_another() {
+    let kubectl = "*' pods '*) echo 'db a ' ;; *container*) echo x,io.kubernetes.pod.name=y ;; *) echo id ;;";
+    let (calls, failure) = Node::new().back_up_with("", kubectl);
+    assert!(!calls.contains("pv-a") && failure.unwrap().contains("invalid name"), "{calls}");
 }

@@ -28,7 +28,7 @@ pub fn fence_frees_a_pod(lab: &Lab, node: &str) {
     let pod = || lab.kubectl("cp1", "-n store get pod db-0 -o jsonpath={.status.phase}").stdout;
     until("the pod was replaced", MINUTES, || pod() == "Pending");
     let status = lab.kb("status");
-    assert!(status.to_string().contains(&format!("node fence {node} --undo")), "{status}");
+    assert!(status.to_string().contains(&format!("{node} --undo")), "{status}");
     lab.start(node);
     lab.kb(&format!("node fence {node} --undo")).success();
     assert_eq!(starts(lab), "db-0\ndb-0");

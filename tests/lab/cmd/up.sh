@@ -93,7 +93,10 @@ if [ -n "$restore" ]; then
 fi
 if [ "$balancer" = 1 ]; then LAB_TOOLS+=(haproxy:haproxy); fi
 # Only what this cluster needs. The lab also serves other releases of Kubernetes that exist.
-assets=(tls root "$www" images "release-${kubernetes%.*}")
+read_assets
+release=release-$kubernetes
+[ -n "${ASSET_DIGEST[$release]-}" ] || release=release-${kubernetes%.*}
+assets=(tls root "$www" images "$release")
 if [ ${#vms[@]} -gt 0 ]; then
   LAB_TOOLS+=(qemu-system-x86_64:qemu-system-x86)
   assets+=("${vms[@]}")

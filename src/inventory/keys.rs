@@ -227,7 +227,9 @@ pub(super) fn elsewhere(word: &str) -> Option<String> {
     if KEYS.iter().any(|key| key.path.split('.').next() == Some(word)) {
         return Some(format!("`[{word}]` is a separate table"));
     }
-    let meant = did_you_mean(word, parts().map(|(_, last)| last))?;
+    // Among the keys of all tables, one that merely contains the word is rarely meant.
+    let keys = parts().map(|(_, last)| last).filter(|last| *last == word || !last.split('-').any(|part| part == word));
+    let meant = did_you_mean(word, keys)?;
     let (table, _) = parts().find(|(_, last)| *last == meant)?;
     let table = header(table);
     Some(if meant == word {
@@ -258,5 +260,6 @@ mod tests {
         assert_eq!(elsewhere("ssh").unwrap(), "`[ssh]` is a separate table");
         assert_eq!(elsewhere("version").unwrap(), "did you mean `kubernetes`?");
         assert_eq!(elsewhere("zzz"), None);
+        assert_eq!(elsewhere("password"), None, "`password-file` is for backups");
     }
 }

@@ -74,6 +74,16 @@ tests:
     promql_expr_test:
       - {expr: *firing, eval_time: 20m, exp_samples: []}
       - {expr: *firing, eval_time: 40m, exp_samples: [{labels: '{alertname="BackupOverdue"}', value: 1}]}
+  - name: each node must back up its own volumes
+    interval: 1m
+    input_series:
+      - {series: 'kbootstrap_volume_backup_due_timestamp_seconds{job="node", node="a"}', values: '-20400x40'}
+      - {series: 'kbootstrap_volume_backup_due_timestamp_seconds{job="node", node="b"}', values: '6000x40'}
+      - {series: 'kbootstrap_volume_backup_failed{job="node", node="b"}', values: '0x4 1x10 0x25'}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 10m, exp_samples: [{labels: '{alertname="VolumeBackupFailed"}', value: 1}]}
+      - {expr: *firing, eval_time: 20m, exp_samples: []}
+      - {expr: *firing, eval_time: 40m, exp_samples: [{labels: '{alertname="VolumeBackupOverdue"}', value: 1}]}
   - name: a disk in two places runs out of inodes
     interval: 1m
     input_series:

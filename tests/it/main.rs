@@ -19,6 +19,7 @@ mod language;
 mod memory;
 mod never_panics;
 mod node;
+mod one_by_one;
 mod platform;
 mod playbook;
 mod recorder;

@@ -12,7 +12,7 @@ use ::kube::{Api, Client, Resource};
 use serde::Deserialize;
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-use super::{KubeError, node_pods::budgets, partial::resource, view::each};
+use super::{KubeError, node_pods::budgets, resource::resource, view::each};
 use crate::model::drain::DrainPolicy;
 use crate::model::load::{self, Load, Resources, Size, Usage};
 use crate::model::op::NodeTaint;

@@ -2,19 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ::kube::api::{Api, ApiResource, DynamicObject, ListParams, Patch, PatchParams, TypeMeta};
-use ::kube::discovery::{self, Scope};
-use ::kube::{Client, Error};
+use ::kube::Client;
+use ::kube::api::{Api, DynamicObject, ListParams, Patch, PatchParams, TypeMeta};
 use futures::future::join_all;
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::Value;
 
-use super::view::{FIELD_MANAGER, SYSTEM, dynamic_with, kind};
+use super::served::served;
+use super::view::{FIELD_MANAGER, SYSTEM, dynamic_with};
 use super::{KubeError, prune};
 use crate::model::live::ObjectRef;
 use crate::model::manifest::{DIGEST, LiveSets, Manifest, RECORD, Record, SET, State, UserSet, check_namespace};
+use crate::model::policies;
 use crate::model::subset::{changes, differences};
-use crate::model::{kinds, policies};
 
 /// Tools that keep changing their objects back, each with the mark that it leaves there.
 const OWNERS: [(&str, &str); 3] = [
@@ -156,21 +156,6 @@ fn plain(mut object: Value) -> Value {
         }
     }
     object
-}
-
-/// How the API serves the object's kind, and whether its objects are in namespaces. `None` if it doesn't have the kind.
-pub(crate) async fn served(client: &Client, name: &ObjectRef) -> Result<Option<(ApiResource, bool)>, KubeError> {
-    if let Some(is_namespaced) = kinds::is_namespaced(name.group(), &name.kind) {
-        return Ok(Some((ApiResource::from_gvk(&kind(name)), is_namespaced)));
-    }
-    match discovery::pinned_kind(client, &kind(name)).await {
-        Ok((resource, can)) => Ok(Some((resource, can.scope == Scope::Namespaced))),
-        Err(Error::Discovery(_)) => Ok(None),
-        Err(error) => match KubeError::new(format!("look up kind {}", name.kind), error) {
-            error if error.is_not_found() => Ok(None),
-            error => Err(error),
-        },
-    }
 }
 
 /// An object of any kind, if it exists.

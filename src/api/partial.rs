@@ -9,40 +9,11 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use serde::Deserialize;
 
 use super::load::volume::LocalVolume;
+use super::resource::resource;
 use crate::model::drain::{CORDONED, Loss, NodePod};
 use crate::model::live::{LiveNode, OWNED_LABELS, OWNED_TAINTS, PodSeen, Rollout};
 use crate::model::op::NodeTaint;
 use crate::model::runtime::RuntimeKind;
-
-macro_rules! resource {
-    ($type:ident, $scope:ident, $group:literal, $plural:literal) => {
-        impl Resource for $type {
-            type DynamicType = ();
-            type Scope = $scope;
-
-            fn kind((): &()) -> Cow<'_, str> {
-                stringify!($type).into()
-            }
-            fn group((): &()) -> Cow<'_, str> {
-                $group.into()
-            }
-            fn version((): &()) -> Cow<'_, str> {
-                "v1".into()
-            }
-            fn plural((): &()) -> Cow<'_, str> {
-                $plural.into()
-            }
-            fn meta(&self) -> &ObjectMeta {
-                &self.metadata
-            }
-            fn meta_mut(&mut self) -> &mut ObjectMeta {
-                &mut self.metadata
-            }
-        }
-    };
-}
-
-pub(super) use resource;
 
 resource!(Node, ClusterResourceScope, "", "nodes");
 resource!(Pod, NamespaceResourceScope, "", "pods");

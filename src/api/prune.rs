@@ -9,7 +9,7 @@ use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 
 use super::KubeError;
-use super::manifests::served;
+use super::served::served;
 use super::view::FIELD_MANAGER;
 use crate::model::live::{Identity, ObjectRef};
 use crate::model::manifest::{Manifest, POD_NETWORK, Record, SET};

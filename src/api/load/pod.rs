@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use super::{Condition, Quantities, volume::PersistentVolume};
-use crate::api::{node_pods::Budget, partial::resource};
+use crate::api::{node_pods::Budget, resource::resource};
 use crate::model::drain::{DrainPolicy, HEALTH_CHECK_NAMESPACE};
 use crate::model::load::{self, Resources, Waiting};
 use crate::model::placement::{Avoided, HOSTNAME, Labels, NodeSelector, Placement, Rule, Toleration};

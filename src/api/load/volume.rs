@@ -6,7 +6,7 @@ use ::kube::Resource;
 use ::kube::core::{ClusterResourceScope, ObjectMeta};
 use serde::Deserialize;
 
-use crate::api::partial::resource;
+use crate::api::resource::resource;
 use crate::model::drain::NodeVolume;
 use crate::model::placement::{Labels, NodeSelector};
 

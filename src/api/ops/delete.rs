@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use super::{ActionError, apply::rank, session::Session, wait::wait, waiting::Waiting};
 use crate::api::view::dynamic_with;
-use crate::api::{KubeError, manifests, prune};
+use crate::api::{KubeError, prune, served::served};
 use crate::model::live::ObjectRef;
 
 /// Deletes objects in the reverse order of applying them, and waits for each group: a controller may have to clean up after its
@@ -61,7 +61,7 @@ async fn begin(
     if let Some(why) = prune::stays(set, name, &object, owners) {
         return Ok(Some(why));
     }
-    let Some((resource, _)) = manifests::served(client, name).await? else { return Ok(None) };
+    let Some((resource, _)) = served(client, name).await? else { return Ok(None) };
     let this = Preconditions { uid: object.uid, resource_version: None };
     let params = DeleteParams::background().preconditions(this);
     let deleted = dynamic_with(client, name, &resource).delete(&name.name, &params).await;

@@ -2,7 +2,7 @@
 
 use time::{Duration, OffsetDateTime};
 
-use super::{kubelet_certificate, renew, rotate::KUBELET};
+use super::{kubelet_certificate, kubelet_files::KUBELET};
 use crate::{
     model::{
         cluster::ClusterSpec,
@@ -15,6 +15,9 @@ use crate::{
 
 /// The id of the [`read`].
 pub const ASKED: &str = "certificates";
+/// Exists from the renewal of a control plane's certificates until its servers have restarted. The files alone don't show
+/// that the controller manager and the scheduler still use the old ones.
+pub const UNFINISHED: &str = "/var/lib/kbootstrap/stamps/renewal-unfinished";
 /// How long before its expiry a certificate is reported and renewed.
 const SOON: Duration = Duration::days(60);
 
@@ -22,7 +25,7 @@ const SOON: Duration = Duration::days(60);
 pub fn script() -> String {
     shell::file(
         include_str!("certificates/list.sh"),
-        &[("kb_etcd_folder", &EtcdLayout::SERVICE_FOLDER), ("kb_unfinished", &renew::UNFINISHED)],
+        &[("kb_etcd_folder", &EtcdLayout::SERVICE_FOLDER), ("kb_unfinished", &UNFINISHED)],
     )
 }
 

@@ -1,6 +1,6 @@
 //! Certificates of an etcd member that runs as a service: its own, and its copy of the CA certificate.
 
-use super::etcd_member::{RESTART_S, restart_text, variables};
+use super::etcd_service::{RESTART_S, restart_text, variables};
 use crate::{
     model::{
         etcd::EtcdLayout,

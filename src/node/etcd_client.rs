@@ -2,7 +2,7 @@
 //! for etcd. kubeadm creates that certificate like a control plane's other ones, although the CA's key isn't where
 //! kubeadm looks for it.
 
-use super::etcd_member;
+use super::etcd_service;
 use crate::{model::etcd::EtcdLayout, shell, step::Context};
 
 /// Shell code that creates the certificate and replaces an existing one.
@@ -17,5 +17,5 @@ pub fn sign(context: &Context<'_>) -> String {
 /// certificate for etcd, and waits until the node's own member is healthy.
 pub fn before_kubeadm(context: &Context<'_>) -> String {
     let prepare = shell::file(include_str!("etcd_client/prepare.sh"), &[]);
-    [shell::function("kb_sign", &sign(context)), etcd_member::healthy(), prepare, String::new()].join("\n")
+    [shell::function("kb_sign", &sign(context)), etcd_service::healthy(), prepare, String::new()].join("\n")
 }

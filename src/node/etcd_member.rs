@@ -1,9 +1,11 @@
 //! An etcd member that runs as a systemd service, on a control plane or on the witness: created together with the
 //! others, joined later, restarted with a new configuration, and removed when it's no longer wanted.
 
-use super::{etcd_certificate, etcd_guard, etcd_membership, etcd_takeover, static_pods};
+use super::{
+    etcd_certificate, etcd_conversion, etcd_guard, etcd_membership,
+    etcd_service::{RESTART_S, end, restart_text, unit, variables},
+};
 use crate::{
-    facts::etcd_member::FATAL,
     model::{
         believed,
         etcd::EtcdLayout,
@@ -13,7 +15,7 @@ use crate::{
         plan::{Change, Verdict},
         trouble::Trouble,
     },
-    render::{etcd, identity, images, static_pods::Component},
+    render::{etcd, images, static_pods::Component},
     shell,
     step::{Context, diff, op},
 };
@@ -23,8 +25,6 @@ pub const LEAVE: &str = "etcd.leave";
 /// Includes the time to pull an image.
 const INSTALL_S: u32 = 600;
 const START_S: u32 = 180;
-/// The guard, and for each of two units 90 s to stop and three minutes to start.
-pub(super) const RESTART_S: u32 = etcd_guard::GUARD_S + 600;
 /// A learner first has to receive all data.
 const JOIN_S: u32 = 600;
 
@@ -37,8 +37,8 @@ pub fn reads() -> Vec<Read> {
 
 pub fn judge(context: &Context<'_>) -> Verdict {
     let (spec, node) = (context.spec, context.node);
-    if node.is_control_plane() && etcd_takeover::is_under_way(spec, context.live(), context.facts) {
-        return op::refused(etcd_takeover::UNDER_WAY.0, etcd_takeover::UNDER_WAY.1);
+    if node.is_control_plane() && etcd_conversion::is_under_way(spec, context.live(), context.facts) {
+        return op::refused(etcd_conversion::UNDER_WAY.0, etcd_conversion::UNDER_WAY.1);
     }
     // For a cluster that is still being created. Once it runs, `plan::fixed` refuses this.
     if let Some(given) = spec.etcd_given.filter(|given| *given != spec.etcd && node.is_control_plane()) {
@@ -179,23 +179,6 @@ fn leave(context: &Context<'_>) -> Verdict {
     })
 }
 
-/// Shell variables with the service's unit, files and user, for all scripts about it.
-pub(super) fn variables() -> String {
-    shell::assign(&[
-        ("kb_service", &EtcdLayout::UNIT),
-        ("kb_service_file", &etcd::UNIT_PATH),
-        ("kb_service_start", &etcd::START_PATH),
-        ("kb_service_data", &EtcdLayout::Service.data_folder()),
-        ("kb_service_pki", &EtcdLayout::SERVICE_FOLDER),
-        ("kb_service_user", &etcd::USER),
-    ])
-}
-
-/// Shell code that stops the service for good and moves its data to `$kb_aside/etcd`.
-pub fn end() -> String {
-    variables() + &shell::file(include_str!("etcd_member/end.sh"), &[("kb_all_programs", &etcd::PROGRAMS)])
-}
-
 /// Installs the user, the programs and the certificate, unless they already exist.
 pub(super) fn install(context: &Context<'_>) -> Op {
     let script = shell::file(
@@ -208,25 +191,6 @@ pub(super) fn install(context: &Context<'_>) -> Op {
     let script = [variables(), shell::function("kb_install_certificate", &etcd_certificate::bring()), script].concat();
     let what = "install etcd, its user and its certificate";
     op::node_with("etcd.install", what, script, INSTALL_S, vec![Late::EtcdMember])
-}
-
-/// The [`variables`], and shell functions that write the unit file (`kb_put_unit`) and the parameters of the first start
-/// (`kb_put_start`, `kb_seal`).
-pub(super) fn unit(context: &Context<'_>) -> String {
-    functions(context, &etcd::unit(context.spec, context.node))
-}
-
-fn functions(context: &Context<'_>, unit: &str) -> String {
-    let functions = shell::file(
-        include_str!("etcd_member/unit.sh"),
-        &[
-            ("kb_unit", &unit),
-            ("kb_identity_file", &identity::PATH),
-            ("kb_own_entry", &etcd::initial_cluster(std::iter::once(context.node))),
-            ("kb_fatal", &FATAL),
-        ],
-    );
-    variables() + &functions + "\n"
 }
 
 /// The first start, with the initial members.
@@ -251,23 +215,6 @@ pub(super) fn join_op(context: &Context<'_>) -> Op {
 pub(super) fn restart(context: &Context<'_>, unit: &str) -> Op {
     op::node("etcd.restart", "restart etcd with its new configuration", restart_text(context, unit), RESTART_S)
         .stops_member()
-}
-
-/// Shell code that restarts the member if the guard allows it, and ends the script. If the member doesn't work with this unit,
-/// it gets the last good one again.
-pub(super) fn restart_text(context: &Context<'_>, unit: &str) -> String {
-    let good = format!("{}/{}", static_pods::LAST_GOOD, EtcdLayout::UNIT);
-    let restart = shell::file(include_str!("etcd_member/restart.sh"), &[("kb_good", &good)]);
-    etcd_guard::functions() + &functions(context, unit) + &restart
-}
-
-/// The shell function `kb_await_member`, which waits until this machine's member is healthy.
-pub(super) fn healthy() -> String {
-    let functions = shell::file(
-        include_str!("etcd_member/healthy.sh"),
-        &[("kb_service", &EtcdLayout::UNIT), ("kb_member", &EtcdLayout::local_url())],
-    );
-    etcd::credentials(EtcdLayout::Service) + &functions + "\n"
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Makes a new etcd from the data of one member, after the majority is gone for good.
 
-use super::{etcd_alone, etcd_guard, etcd_member};
+use super::{etcd_alone, etcd_guard, etcd_member, etcd_service};
 use crate::{
     model::{
         etcd::EtcdLayout,
@@ -33,7 +33,7 @@ pub fn recover(context: &Context<'_>) -> Op {
     );
     let script = [
         etcd_guard::functions(),
-        etcd_member::variables(),
+        etcd_service::variables(),
         etcd_alone::functions(context),
         shell::function("kb_from_snapshot", &etcd_alone::from_snapshot(context, WORK)),
         recover,

@@ -1,6 +1,10 @@
 //! Starts an etcd member that is down although its data is there. This needs neither the API nor a quorum.
 
-use super::{etcd_guard, etcd_member, init, renew, static_pods, upgrade};
+use super::{
+    etcd_guard, etcd_member, kubeadm,
+    static_pods::{health, rewrite},
+    upgrade,
+};
 use crate::{
     facts::etcd_member::FATAL,
     model::{
@@ -20,7 +24,7 @@ const START_S: u32 = 240 + etcd_guard::GUARD_S;
 pub fn postponed(context: &Context<'_>) -> Option<String> {
     let why = etcd_guard::must_wait(context)?;
     let is_outdated = match context.spec.etcd {
-        EtcdLayout::Stacked => !matches!(static_pods::mend(context, Component::Etcd), Ok(None)),
+        EtcdLayout::Stacked => !matches!(rewrite::mend(context, Component::Etcd), Ok(None)),
         EtcdLayout::Service => etcd_member::is_outdated(context),
     };
     is_outdated.then_some(why)
@@ -53,17 +57,17 @@ pub fn judge(context: &Context<'_>) -> Verdict {
 /// What a static pod needs that doesn't run. `None` if it needs only a kubelet, or if a start can't help.
 pub(super) fn of_pod(context: &Context<'_>) -> Option<Change> {
     let trouble = context.seen.facts.kubernetes.etcd_state.trouble.as_ref()?;
-    match (static_pods::mend(context, Component::Etcd), trouble) {
+    match (rewrite::mend(context, Component::Etcd), trouble) {
         (Ok(change), Trouble::Crashes(_)) => change.or_else(|| Some(start_pod(":"))),
         // Without a quorum, all members may be stopped. New settings are tried only if there is a way back.
         (Ok(change), Trouble::Stopped) => {
-            change.filter(|_| context.live().is_some() || static_pods::has_last_good(context, Component::Etcd))
+            change.filter(|_| context.live().is_some() || rewrite::has_last_good(context, Component::Etcd))
         }
         // kubeadm would write another version of etcd.
         (Err(why), Trouble::Stopped | Trouble::Crashes(_)) if upgrade::has_wanted_kubeadm(context) => {
             let write =
                 shell::file(include_str!("etcd_repair/write.sh"), &[("kb_manifest", &Component::Etcd.manifest())]);
-            let write = [renew::no_token(), init::config_file(context), write];
+            let write = [kubeadm::no_token(), kubeadm::config_file(context), write];
             let diff = vec![format!("~ {}: written again, because it isn't valid: {why}", Component::Etcd.manifest())];
             Some(Change { diff, ..start_pod(&write.join("\n")) })
         }
@@ -97,6 +101,6 @@ pub fn wake_api_server() -> Op {
 /// The same, with this many seconds before it's restarted.
 pub fn wake_api_server_after(seconds: u32) -> Op {
     let wake = shell::file(include_str!("etcd_repair/wake.sh"), &[("kb_patience", &seconds)]);
-    let healthy = shell::function("kb_server_healthy", &static_pods::well(Component::ApiServer));
+    let healthy = shell::function("kb_server_healthy", &health::well(Component::ApiServer));
     op::node("api-server.wake", "wait until the API server is ready", healthy + &wake, START_S)
 }

@@ -1,15 +1,10 @@
 //! Converts an etcd member from kubeadm's static pod to a systemd service. It stays the same member, with the same
 //! name, addresses and data, so etcd's membership doesn't change.
 
-use super::{etcd_guard, etcd_member, etcd_membership, pki, static_pods};
+use super::{etcd_guard, etcd_member, etcd_membership, etcd_service, pki, static_pods::health};
 use crate::{
     model::{
-        believed,
-        cluster::ClusterSpec,
         etcd::EtcdLayout,
-        facts::Facts,
-        live::Live,
-        name::NodeName,
         op::{Excuse, Op},
         plan::Refusal,
     },
@@ -17,10 +12,6 @@ use crate::{
     shell,
     step::{Context, op},
 };
-
-/// Why all other changes must wait, and what to do.
-pub const UNDER_WAY: (&str, &str) =
-    ("the conversion of etcd to a service hasn't finished", "run `kbootstrap etcd convert` to continue it");
 
 /// Includes a copy of the data, in case it moves to another disk.
 const TAKEOVER_S: u32 = 1200;
@@ -32,20 +23,6 @@ pub enum Stage {
     Between,
     Service,
     Pod,
-}
-
-/// Whether a conversion has started on any control plane and hasn't finished. This is read from the files on the
-/// machines, because the cluster's own configuration changes last.
-pub fn is_under_way<'a>(
-    spec: &ClusterSpec,
-    live: Option<&Live>,
-    facts: impl IntoIterator<Item = (&'a NodeName, &'a Facts)>,
-) -> bool {
-    let begun = |facts: &Facts| {
-        let there = &facts.kubernetes;
-        there.etcd_taken || (spec.etcd == EtcdLayout::Stacked && there.etcd_service)
-    };
-    facts.into_iter().any(|(name, facts)| begun(facts) && believed::is_control_plane(spec, live, name))
 }
 
 /// The stage of a control plane. The context must have the wanted cluster, with etcd as a service.
@@ -110,10 +87,10 @@ pub fn takeover(context: &Context<'_>, lives: bool) -> Op {
     let script = [
         etcd_membership::functions(context),
         etcd_guard::functions(),
-        etcd_member::unit(context),
-        etcd_member::healthy(),
+        etcd_service::unit(context),
+        etcd_service::healthy(),
         shell::function("kb_move_ca_key", &pki::moves_etcd_key(pod.ca_key(), service)),
-        shell::function("kb_server_healthy", &static_pods::well(Component::ApiServer)),
+        shell::function("kb_server_healthy", &health::well(Component::ApiServer)),
         takeover,
     ];
     let what = "stop etcd's static pod and start the service with its data";

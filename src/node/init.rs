@@ -9,10 +9,7 @@ use crate::{
         op::{Late, Op},
         plan::{Change, Refusal, Verdict},
     },
-    render::{
-        etcd::{credentials, seals},
-        kubeadm::{NodeFacts, init},
-    },
+    render::etcd::{credentials, seals},
     shell,
     step::{Context, op},
 };
@@ -87,7 +84,7 @@ fn init_op(context: &Context<'_>) -> Op {
             &["/etc/kubernetes/kubelet.conf", "/etc/kubernetes/manifests/kube-apiserver.yaml"],
         ),
         kubeadm::PROLOGUE.to_owned(),
-        config_file(context),
+        kubeadm::config_file(context),
         before,
         kubelet_certificate::bring(),
         policies::write(context.spec),
@@ -102,12 +99,6 @@ fn init_op(context: &Context<'_>) -> Op {
 /// The shell function `kb_ask_for_config`, which asks this machine's etcd member for kubeadm's configuration.
 fn asking(etcd: EtcdLayout) -> String {
     credentials(etcd) + &shell::file(include_str!("init/config.sh"), &[("kb_member", &EtcdLayout::local_url())]) + "\n"
-}
-
-/// Shell code that writes kubeadm's configuration of this node to `$KB_IN/kubeadm.yaml`. It needs `$kb_token`.
-pub(super) fn config_file(context: &Context<'_>) -> String {
-    let facts = NodeFacts { resolved_stub: context.seen.facts.os.resolved_stub };
-    kubeadm::file_with_token("\"$KB_IN/kubeadm.yaml\"", &init(context.spec, context.node, facts))
 }
 
 /// Shell code that checks again, on the node, that init never finished.
@@ -148,7 +139,7 @@ fn finish(live: &Live, context: &Context<'_>) -> Verdict {
     if diff.is_empty() {
         return Verdict::Satisfied;
     }
-    let mut script = vec![kubeadm::PROLOGUE.to_owned(), config_file(context)];
+    let mut script = vec![kubeadm::PROLOGUE.to_owned(), kubeadm::config_file(context)];
     let run = |phase: &str| kubeadm::run(&format!("init phase {phase} --config \"$KB_IN/kubeadm.yaml\""));
     script.extend(phases.into_iter().map(run));
     let what = "finish kubeadm init";

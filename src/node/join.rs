@@ -2,8 +2,12 @@
 //! planes. An unfinished join is repeated only if it's certain that nothing gets lost.
 
 use super::{
+    etcd_conversion,
     etcd_membership::{self, Member, member},
-    etcd_takeover, even, kubeadm, kubelet, kubelet_certificate, pki, register, restore, rotate,
+    even, kubeadm, kubelet_certificate,
+    kubelet_files::{self, kubelet_credentials},
+    node_object::await_node,
+    pki, register, restore,
 };
 use crate::{
     model::{
@@ -173,14 +177,14 @@ fn in_the_cluster(live: &Live, context: &Context<'_>) -> State {
 }
 
 fn has_run_as_control_plane(context: &Context<'_>) -> bool {
-    context.node.is_control_plane() && context.seen.has_file(kubelet::CONFIG)
+    context.node.is_control_plane() && context.seen.has_file(kubelet_files::CONFIG)
 }
 
 /// Whether a node has its kubelet's configuration and the shared CAs, and nothing else of a control plane.
 fn awaits_promotion(context: &Context<'_>) -> bool {
     let there = &context.seen.facts.kubernetes;
     let has_more = there.configs != ["kubelet.conf"] || !there.manifests.is_empty() || there.etcd_data;
-    context.seen.has_file(kubelet::CONFIG) && there.shared_pki.len() == SharedPath::ALL.len() && !has_more
+    context.seen.has_file(kubelet_files::CONFIG) && there.shared_pki.len() == SharedPath::ALL.len() && !has_more
 }
 
 fn missing_manifests(context: &Context<'_>) -> Vec<&'static str> {
@@ -189,7 +193,7 @@ fn missing_manifests(context: &Context<'_>) -> Vec<&'static str> {
     }
     let mut wanted = vec!["kube-apiserver.yaml", "kube-controller-manager.yaml", "kube-scheduler.yaml"];
     // A member that is being converted is reported by its own step.
-    let converting = || etcd_takeover::is_under_way(context.spec, context.live(), context.facts);
+    let converting = || etcd_conversion::is_under_way(context.spec, context.live(), context.facts);
     if context.spec.etcd.manifest().is_some() && !converting() {
         wanted.push("etcd.yaml");
     }
@@ -221,7 +225,7 @@ fn join_op(context: &Context<'_>) -> Op {
             write::put(ca_path(context.spec), source, Mode::PUBLIC, write::ROOT)
         }
     };
-    let conf = |ca: &str| node_conf(context.spec, ca, rotate::KUBELET);
+    let conf = |ca: &str| node_conf(context.spec, ca, kubelet_files::KUBELET);
     // A new Node object gets a new pod subnet.
     let is_new_object = context.has_joined() && context.live_node().is_none();
     let forget = if is_new_object { restore::forget_subnet() + "\n" } else { String::new() };
@@ -247,23 +251,6 @@ fn join_op(context: &Context<'_>) -> Op {
     ]
     .concat();
     op::node_with("kubeadm.join", "kubeadm join", script, JOIN_S, inputs)
-}
-
-/// Installs the credentials that the kubelet would otherwise request from the cluster. It renews them like its own.
-///
-/// A request may take long: kube-controller-manager 1.30 sleeps ten seconds before it first checks nodes (`wait.Poll`
-/// in pkg/controller/nodeipam/ipam). It starts its controllers one at a time and in random order, so the ones that
-/// approve and sign usually wait for that. Until then, API servers refuse everything that the kubelet asks for, and it
-/// tries again after longer and longer pauses. In a new cluster, a worker was Ready 28 s after its kubelet had started.
-pub fn kubelet_credentials() -> String {
-    shell::file(include_str!("join/credentials.sh"), &[("kb_current", &rotate::KUBELET)])
-}
-
-/// The shell function `kb_await_node`. `patience` is the limit of its `kb_until`.
-pub(super) fn await_node(context: &Context<'_>, patience: u32) -> String {
-    let body =
-        shell::file(include_str!("join/await_node.sh"), &[("kb_node", &context.node.name), ("kb_patience", &patience)]);
-    shell::function("kb_await_node", &body)
 }
 
 /// Makes sure that the quorum doesn't depend on the files to be moved. If this machine is a voter, or etcd doesn't
@@ -321,7 +308,7 @@ mod tests {
         }
         let script = kubelet_credentials().replace("/var/lib", &format!("{root}/var/lib"));
         sh_with(&script, &[("KB_IN", root)]).unwrap();
-        let current = format!("{root}{}", rotate::KUBELET);
+        let current = format!("{root}{}", kubelet_files::KUBELET);
         assert_eq!(std::fs::read_to_string(&current).unwrap(), "kubelet-client.crt\nkubelet-client.key\n");
         assert_eq!(std::fs::metadata(&current).unwrap().permissions().mode() & 0o777, 0o600);
     }

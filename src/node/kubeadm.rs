@@ -1,18 +1,32 @@
 //! Helpers to run kubeadm: files with the token filled in, and a reset of a node that loses nothing.
 
-use super::etcd_member;
+use super::etcd_service;
 use crate::{
     model::{encryption, etcd::EtcdLayout, op::Op},
     pki::SharedPath,
-    render,
+    render::{
+        self,
+        kubeadm::{NodeFacts, init},
+    },
     shell::{self, quote},
-    step::op,
+    step::{Context, op},
 };
 
 /// Shell code that writes a private file from a rendered text, with the run's token filled in.
 pub fn file_with_token(path: &str, text: &str) -> String {
     let parts: Vec<String> = text.split(render::kubeadm::TOKEN).map(quote).collect();
     format!("(umask 077; printf %s {} > {path})", parts.join(" \"$kb_token\" "))
+}
+
+/// Shell code that writes kubeadm's configuration of this node to `$KB_IN/kubeadm.yaml`. It needs `$kb_token`.
+pub fn config_file(context: &Context<'_>) -> String {
+    let facts = NodeFacts { resolved_stub: context.seen.facts.os.resolved_stub };
+    file_with_token("\"$KB_IN/kubeadm.yaml\"", &init(context.spec, context.node, facts))
+}
+
+/// Sets `$kb_token` where kubeadm reads a token but doesn't use it.
+pub fn no_token() -> String {
+    shell::assign(&[("kb_token", &"000000.0000000000000000")])
 }
 
 /// Turns off proxies between kubeadm and the cluster, reads the run's token into `$kb_token`, and defines the function for
@@ -66,7 +80,7 @@ pub fn set_aside_script(check: &str, etcd: Option<EtcdLayout>, keep_pki: bool) -
             ("kb_apart_key", &apart),
         ],
     );
-    let end = etcd.map_or_else(String::new, |_| shell::function("kb_end_etcd_service", &etcd_member::end()));
+    let end = etcd.map_or_else(String::new, |_| shell::function("kb_end_etcd_service", &etcd_service::end()));
     format!("{check}\n{end}{script}")
 }
 
@@ -74,7 +88,7 @@ pub fn set_aside_script(check: &str, etcd: Option<EtcdLayout>, keep_pki: bool) -
 mod tests {
     use super::*;
     use crate::{
-        node::kubelet,
+        node::kubelet_files,
         step::testing::{programs, sh_with},
     };
 
@@ -123,7 +137,7 @@ mod tests {
         write("var/lib/kbootstrap/etcd/member/wal/1");
         write("etc/kbootstrap/etcd/member.key");
         // Left by an interrupted upgrade.
-        let restart_due = kubelet::DUE.trim_start_matches('/');
+        let restart_due = kubelet_files::DUE.trim_start_matches('/');
         write(restart_due);
         let path = programs(folder.path(), &[("systemctl", ":"), ("crictl", "echo \"$*\" >> \"${0%/*}/crictl.log\"")]);
         let prefix = |text: &str| {

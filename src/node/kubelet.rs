@@ -5,7 +5,11 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::{certificates, join, kubelet_certificate, rotate::KUBELET, upgrade};
+use super::{
+    certificates, kubelet_certificate,
+    kubelet_files::{CONFIG, DUE, KUBELET, kubelet_credentials, restart_is_due},
+    upgrade,
+};
 use crate::{
     cluster::config,
     model::{
@@ -19,11 +23,7 @@ use crate::{
     step::{Context, diff, op, write},
 };
 
-pub const CONFIG: &str = "/var/lib/kubelet/config.yaml";
 const FLAGS: &str = "/var/lib/kubelet/kubeadm-flags.env";
-/// Exists from the first change of a file until kubelet has restarted with it, so that `up` restarts it after an
-/// interruption.
-pub const DUE: &str = "/var/lib/kbootstrap/stamps/kubelet-restart-due";
 /// kubeadm sets these for each node.
 const NODES_OWN: [&str; 2] = ["containerRuntimeEndpoint", "resolvConf"];
 /// Flags that only matter when a node registers itself.
@@ -33,11 +33,6 @@ pub fn reads() -> Vec<Read> {
     let file = |path: &str| Read::File { path: path.to_owned(), content: ContentRead::Always };
     let due = Read::File { path: DUE.to_owned(), content: ContentRead::Never };
     vec![file(CONFIG), file(FLAGS), kubelet_certificate::read(), certificates::read(), due]
-}
-
-/// Shell code to run before a change of kubelet's files.
-pub fn restart_is_due() -> String {
-    format!("mkdir -p {}; : > {DUE}", write::STAMPS)
 }
 
 pub fn judge(context: &Context<'_>) -> Verdict {
@@ -81,7 +76,7 @@ pub fn judge(context: &Context<'_>) -> Verdict {
     }
     if let Some(why) = certificates::lost_credentials(context.spec, context.node, context.seen) {
         diff.push(format!("~ {KUBELET}: {why}"));
-        puts.push(join::kubelet_credentials());
+        puts.push(kubelet_credentials());
         inputs.push(Late::KubeletClient);
     }
     let running = context.live_node().and_then(|node| node.kubelet.parse::<KubeVersion>().ok());

@@ -4,7 +4,7 @@
 //! It's in the file where the kubelet would otherwise create a self-signed one (`InitializeTLS` in
 //! cmd/kubelet/app/server.go, the same since 1.30). So no configuration has to refer to it, and no upgrade can lose it.
 
-use super::kubelet;
+use super::kubelet_files;
 use crate::{
     model::{
         observe::{ContentRead, Read},
@@ -50,7 +50,7 @@ pub fn bring() -> String {
 /// Installs a new one. The kubelet must restart afterwards.
 pub fn renew(late: Late) -> Op {
     let what = "renew the certificate that its kubelet serves with";
-    let script = [kubelet::restart_is_due(), bring()].join("\n");
+    let script = [kubelet_files::restart_is_due(), bring()].join("\n");
     op::node_with("kubelet.certificate", what, script, op::QUICK_S, vec![late])
 }
 
@@ -117,6 +117,6 @@ mod tests {
             assert_eq!(std::fs::read_to_string(&path).unwrap(), name);
             assert_eq!(std::fs::metadata(&path).unwrap().permissions().mode() & 0o777, mode, "{name}");
         }
-        assert!(at(kubelet::DUE).exists(), "after an interruption, `up` restarts the kubelet");
+        assert!(at(kubelet_files::DUE).exists(), "after an interruption, `up` restarts the kubelet");
     }
 }

@@ -101,7 +101,7 @@ mod tests {
         (there.configs, there.manifests, there.etcd_data) = (vec!["kubelet.conf".into()], Vec::new(), false);
         there.shared_pki = SharedPath::ALL.map(|path| path.as_str().to_owned()).into();
         assert!(world.judge("cp3", join::judge).is_change(), "the Node object is from an earlier join");
-        world.file(crate::node::kubelet::CONFIG, "kind: KubeletConfiguration");
+        world.file(crate::node::kubelet_files::CONFIG, "kind: KubeletConfiguration");
         assert!(matches!(world.judge("cp3", join::judge), Verdict::Satisfied));
         assert_eq!(change(world.judge("cp3", judge)).disrupts, None);
 

@@ -2,7 +2,12 @@
 
 use std::net::IpAddr;
 
-use super::{certificates, etcd_guard, init, join, kubelet, renew, restore, upgrade};
+use super::{
+    certificates, etcd_guard, kubeadm,
+    kubelet_files::{self, kubelet_credentials},
+    node_object::await_node,
+    restore, upgrade,
+};
 use crate::{
     model::{
         cluster::NetworkKind,
@@ -41,12 +46,12 @@ pub(super) fn judge(context: &Context<'_>) -> Verdict {
     };
     let is_locked_out = certificates::lost_credentials(context.spec, context.node, context.seen).is_some();
     let (credentials, inputs) =
-        if is_locked_out { (join::kubelet_credentials(), vec![Late::KubeletClient]) } else { Default::default() };
+        if is_locked_out { (kubelet_credentials(), vec![Late::KubeletClient]) } else { Default::default() };
     let script = [
         credentials + "\n",
         shell::function("kb_forget_subnet", &restore::forget_subnet()),
         shell::function("kb_mark", &mark(context)),
-        join::await_node(context, 120),
+        await_node(context, 120),
         shell::file(include_str!("register/again.sh"), &[]),
     ];
     Verdict::Change(Change {
@@ -61,7 +66,7 @@ fn mark(context: &Context<'_>) -> String {
         return ":".to_owned();
     }
     let mark = r#"kb_quietly kubeadm init phase mark-control-plane --config "$KB_IN/kubeadm.yaml""#;
-    [&(renew::no_token() + &init::config_file(context)), mark].join("\n")
+    [&(kubeadm::no_token() + &kubeadm::config_file(context)), mark].join("\n")
 }
 
 /// The address of the pods' bridge, if it's outside the node's subnet. No pod starts then.
@@ -84,7 +89,7 @@ pub(super) fn judge_hostname(context: &Context<'_>) -> Verdict {
     let Change { diff, mut ops, .. } = hostname::rename(context);
     ops.insert(
         0,
-        op::node("kubelet.config", "record that kubelet must restart", kubelet::restart_is_due(), op::QUICK_S),
+        op::node("kubelet.config", "record that kubelet must restart", kubelet_files::restart_is_due(), op::QUICK_S),
     );
     // Static pods have the node's name in theirs, so they may be created again.
     let has_etcd = context.node.is_control_plane() && context.spec.etcd == EtcdLayout::Stacked;
@@ -97,6 +102,7 @@ mod tests {
     use super::*;
     use crate::{
         model::facts::Link,
+        node::join,
         step::testing::{World, change, kinds, reason},
     };
 
@@ -107,7 +113,7 @@ mod tests {
     #[test]
     fn control_plane_gets_its_node_object_and_its_labels_back() {
         let mut world = World::live("cp2");
-        world.file(kubelet::CONFIG, "");
+        world.file(kubelet_files::CONFIG, "");
         assert!(matches!(world.judge("cp2", join::judge), Verdict::Satisfied));
         node(&mut world, "cp2").labels.clear();
         assert_eq!(kinds(&change(world.judge("cp2", join::judge))), ["node.mark"]);

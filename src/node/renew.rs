@@ -1,6 +1,13 @@
 //! New certificates for running components, signed by the existing CAs.
 
-use super::{etcd_client, etcd_guard, init, join, kubelet, rotate, upgrade};
+use super::{
+    certificates::UNFINISHED,
+    etcd_client, etcd_guard, kubeadm,
+    kubelet_files::{self, kubelet_credentials},
+    rotate,
+    static_pods::health,
+    upgrade,
+};
 use crate::{
     model::{
         etcd::EtcdLayout,
@@ -13,9 +20,6 @@ use crate::{
 
 const RENEW_S: u32 = 180;
 const RESTART_S: u32 = 600;
-/// Exists from the renewal of a control plane's certificates until its servers have restarted. The files alone don't show
-/// that the controller manager and the scheduler still use the old ones.
-pub const UNFINISHED: &str = "/var/lib/kbootstrap/stamps/renewal-unfinished";
 
 /// Creates [`UNFINISHED`].
 pub fn begin() -> Op {
@@ -28,11 +32,6 @@ pub fn end() -> Op {
     op::node("certs.end", "record that its servers have restarted", format!("rm -f {UNFINISHED}"), op::QUICK_S)
 }
 
-/// Sets `$kb_token` where kubeadm reads a token but doesn't use it.
-pub(super) fn no_token() -> String {
-    shell::assign(&[("kb_token", &"000000.0000000000000000")])
-}
-
 /// Renews all certificates of a control plane and their keys, and keeps a copy of the old ones. Server certificates get
 /// the names and addresses that the inventory has now.
 pub fn certificates(context: &Context<'_>) -> Op {
@@ -42,7 +41,8 @@ pub fn certificates(context: &Context<'_>) -> Op {
         EtcdLayout::Service => ("apiserver", Some(etcd_client::sign(context))),
     };
     let renew = shell::file(include_str!("renew/certificates.sh"), &[("kb_servers", &servers)]);
-    let mut script = vec![no_token() + &shell::function("kb_write_config", &init::config_file(context)) + &renew];
+    let mut script =
+        vec![kubeadm::no_token() + &shell::function("kb_write_config", &kubeadm::config_file(context)) + &renew];
     script.extend(etcd_client);
     script.push(rotate::configs());
     op::node("certs.renew", "renew all certificates of this control plane", script.join("\n"), RENEW_S)
@@ -52,13 +52,13 @@ pub fn certificates(context: &Context<'_>) -> Op {
 pub fn own_kubelet(context: &Context<'_>) -> Vec<Op> {
     let user = format!("system:node:{}", context.node.name);
     let sign = shell::file(include_str!("renew/credentials.sh"), &[("kb_user", &user)]);
-    let script = [no_token() + &init::config_file(context), sign, rotate::configs()].join("\n");
+    let script = [kubeadm::no_token() + &kubeadm::config_file(context), sign, rotate::configs()].join("\n");
     vec![op::node("kubelet.credentials", "sign new credentials for its kubelet", script, RENEW_S), upgrade::restart()]
 }
 
 /// New credentials for the kubelet of a worker, signed by the run. The kubelet must restart afterwards.
 pub fn credentials(late: Late) -> Op {
-    let script = [kubelet::restart_is_due(), join::kubelet_credentials()].join("\n");
+    let script = [kubelet_files::restart_is_due(), kubelet_credentials()].join("\n");
     op::node_with("kubelet.credentials", "install new credentials for its kubelet", script, op::QUICK_S, vec![late])
 }
 
@@ -79,7 +79,7 @@ pub fn servers_at_once(context: &Context<'_>) -> Op {
 fn restart(context: &Context<'_>) -> Op {
     let healthy = |component: Component| {
         let name = format!("kb_healthy_{}", component.name().replace('-', "_"));
-        shell::function(&name, &super::static_pods::well(component))
+        shell::function(&name, &health::well(component))
     };
     let healthy: String = Component::ALL.into_iter().map(healthy).collect();
     let (certificate, key) = context.spec.etcd.client_certificate();

@@ -2,36 +2,21 @@
 //! them. Manual changes are reverted in the manifest, everything else in it stays, and kubelet restarts only that component.
 //! If it doesn't become healthy, it gets its last manifest back.
 
+pub(super) mod health;
 mod manifest;
+pub(super) mod rewrite;
 
 use super::{etcd_guard, etcd_repair, policies, strays};
 use crate::{
     model::{
         etcd::EtcdLayout,
         observe::{ContentRead, Read},
-        op::Op,
         plan::{Change, Verdict},
     },
     render::static_pods::Component,
-    shell,
     step::{Context, op},
 };
-use manifest::Manifest;
-
-/// The script waits up to 90 s for the old pod, five minutes for the new one, and five more if it restores the last manifest.
-const RESTART_S: u32 = 720 + etcd_guard::GUARD_S;
-
-/// The folder of the last manifests that worked. Each exists until its successor works, too, so that an interrupted run loses
-/// nothing.
-pub const LAST_GOOD: &str = "/var/lib/kbootstrap/manifests";
-
-fn last_good(component: Component) -> String {
-    format!("{LAST_GOOD}/{}.yaml", component.name())
-}
-
-pub(super) fn has_last_good(context: &Context<'_>, component: Component) -> bool {
-    context.seen.has_file(&last_good(component))
-}
+use rewrite::{last_good, mend};
 
 pub fn reads() -> Vec<Read> {
     let files = |component: Component| {
@@ -93,68 +78,11 @@ pub fn judge_only(context: &Context<'_>, components: &[Component]) -> Verdict {
     Verdict::Change(Change { diff, ops, disrupts })
 }
 
-/// What gives a component its wanted manifest; `None` if it has that. The join handles a missing one.
-///
-/// # Errors
-/// Why the file isn't a manifest.
-pub(super) fn mend(context: &Context<'_>, component: Component) -> Result<Option<Change>, String> {
-    let Some(text) = context.seen.text(&component.manifest()) else { return Ok(None) };
-    let mut manifest = Manifest::read(&text)?;
-    let mut diff = manifest.mend(context, component);
-    if diff.is_empty() {
-        // In any other text, kubeadm wrote it.
-        if !has_last_good(context, component) || text != manifest.text() {
-            return Ok(None);
-        }
-        diff.push(format!("~ {}: an interrupted run changed its manifest", component.name()));
-    }
-    Ok(Some(Change { diff, ops: vec![replace(component, &manifest.text())], ..Change::default() }))
-}
-
-/// Writes the manifest and waits until kubelet runs it and the component is healthy.
-fn replace(component: Component, text: &str) -> Op {
-    let name = component.name();
-    let before = match component {
-        Component::Etcd => etcd_guard::guard(),
-        _ => ":".to_owned(),
-    };
-    let replace = shell::file(
-        include_str!("static_pods/replace.sh"),
-        &[
-            ("kb_name", &name),
-            ("kb_manifest", &component.manifest()),
-            ("kb_good", &last_good(component)),
-            ("kb_text", &text),
-        ],
-    );
-    let script =
-        [shell::function("kb_before", &before), shell::function("kb_healthy", &well(component)), replace].concat();
-    op::node("static-pod.write", format!("restart {name} with the wanted flags"), script, RESTART_S)
-        .needs_turn()
-        .stops_member_if(component == Component::Etcd)
-}
-
-/// Shell condition that is true if a component of this control plane reports itself healthy.
-pub fn well(component: Component) -> String {
-    match component {
-        Component::Etcd => etcd_guard::HAS_QUORUM.to_owned(),
-        Component::ApiServer => ask(6443, "readyz"),
-        Component::ControllerManager => ask(10257, "healthz"),
-        Component::Scheduler => ask(10259, "healthz"),
-    }
-}
-
-/// Anonymous, like the checks of kubelets and proxies: a server that refuses those gets no traffic, and is restarted.
-fn ask(port: u16, path: &str) -> String {
-    let curl = "curl -s -k --max-time 3 --noproxy '*' -o /dev/null -w '%{http_code}'";
-    format!("[ \"$({curl} https://127.0.0.1:{port}/{path})\" = 200 ]")
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
-    use super::*;
+    use super::{manifest::Manifest, rewrite::LAST_GOOD, *};
     use crate::{
         model::release::Release,
         node::rotate,

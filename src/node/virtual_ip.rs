@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use super::{certificates, init, renew};
+use super::{certificates, kubeadm};
 use crate::{
     model::{
         facts::Link,
@@ -128,8 +128,8 @@ fn certificate(context: &Context<'_>, ip: IpAddr) -> Verdict {
             "finish the rotation first: `kbootstrap certs rotate-ca`",
         );
     }
-    let config = shell::function("kb_write_config", &init::config_file(context));
-    let script = renew::no_token() + &config + &shell::file(include_str!("virtual_ip/certificate.sh"), &[]);
+    let config = shell::function("kb_write_config", &kubeadm::config_file(context));
+    let script = kubeadm::no_token() + &config + &shell::file(include_str!("virtual_ip/certificate.sh"), &[]);
     let issue = op::node("certs.api-server", "issue the API server's certificate again", script, op::QUICK_S);
     op::change(vec![format!("~ {CERTIFICATE}: also valid for {ip}")], vec![issue])
 }

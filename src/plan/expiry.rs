@@ -18,7 +18,7 @@ use crate::{
     },
     node::{
         certificates::{self, Expiring, Remedy},
-        rotate::KUBELET,
+        kubelet_files::KUBELET,
     },
 };
 

@@ -21,7 +21,7 @@ use crate::{
         plan::{Chain, Change, Gate, Item, Notice, Owner, Plan, Verdict},
         rolling::HealthSource,
     },
-    node::{etcd_certificate, kubelet_certificate, renew, rotate::KUBELET, upgrade},
+    node::{etcd_certificate, kubelet_certificate, kubelet_files::KUBELET, renew, upgrade},
     step::{Context, op},
 };
 

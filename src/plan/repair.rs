@@ -9,7 +9,7 @@ use crate::{
         plan::{Chain, Extent, Notice, Owner, Plan, Refusal, Verdict},
         trouble::Trouble,
     },
-    node::{etcd_repair, etcd_takeover},
+    node::{etcd_conversion, etcd_repair},
 };
 
 const STEP: (&str, &str) = ("repair.etcd", "its etcd member works");
@@ -18,7 +18,7 @@ const STEP: (&str, &str) = ("repair.etcd", "its etcd member works");
 pub fn build(input: &Input<'_>) -> Option<Plan> {
     let basis = Basis::of(input);
     let is_ours = basis.identity.as_ref().is_some_and(|identity| identity.name == input.spec.name);
-    if !is_ours || etcd_takeover::is_under_way(input.spec, input.cluster.live(), &basis.facts) {
+    if !is_ours || etcd_conversion::is_under_way(input.spec, input.cluster.live(), &basis.facts) {
         return None;
     }
     let members = Members::of(input.spec, input.cluster, input.observations);

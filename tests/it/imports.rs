@@ -49,13 +49,13 @@ fn row_of(module: &str) -> Option<usize> {
 }
 
 /// A source file: its top-level module, its path under `src`, and its code without comments and unit tests.
-struct Source {
-    module: String,
-    path: String,
-    code: String,
+pub struct Source {
+    pub module: String,
+    pub path: String,
+    pub code: String,
 }
 
-fn sources() -> Vec<Source> {
+pub fn sources() -> Vec<Source> {
     let root = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("src");
     let mut sources = Vec::new();
     walk(&root, &mut |path| {
@@ -95,42 +95,27 @@ fn bare(text: &str) -> String {
 
 /// The top-level modules that the code imports with `crate::…`, including those in braces.
 fn imports(code: &str) -> Vec<String> {
-    let mut found = Vec::new();
-    for (at, _) in code.match_indices("crate::") {
-        let before = code[..at].chars().next_back();
-        if before.is_some_and(|c| c.is_alphanumeric() || c == '_') {
-            continue;
+    paths(code).iter().filter_map(|path| Some(path.strip_prefix("crate::")?.split("::").next()?.to_owned())).collect()
+}
+
+/// All paths with `::` in the code. A brace group gives one for each of its names.
+pub fn paths(code: &str) -> Vec<String> {
+    let (mut found, mut groups) = (Vec::new(), Vec::<String>::new());
+    let mut is_alias = false;
+    for piece in code.split_inclusive(|c: char| !c.is_alphanumeric() && !"_:".contains(c)) {
+        let word = piece.trim_end_matches(|c: char| !c.is_alphanumeric() && !"_:".contains(c));
+        let path = groups.last().cloned().unwrap_or_default() + word;
+        if word.ends_with("::") && piece.ends_with('{') {
+            groups.push(path);
+        } else if !word.is_empty() {
+            found.extend((path.contains("::") && !is_alias && word != "as").then_some(path));
+            is_alias = word == "as";
         }
-        let rest = &code[at + "crate::".len()..];
-        match rest.strip_prefix('{') {
-            Some(group) => found.extend(first_names(group)),
-            None => found.push(name(rest)),
+        if piece.ends_with('}') {
+            groups.pop();
         }
     }
     found
-}
-
-/// The first name of each path in a brace group. The opening `{` is already removed.
-fn first_names(group: &str) -> Vec<String> {
-    let (mut depth, mut names, mut begins) = (0, Vec::new(), true);
-    for (at, c) in group.char_indices() {
-        match c {
-            '{' => depth += 1,
-            '}' if depth == 0 => break,
-            '}' => depth -= 1,
-            ',' if depth == 0 => begins = true,
-            c if begins && (c.is_alphabetic() || c == '_') => {
-                names.push(name(&group[at..]));
-                begins = false;
-            }
-            _ => {}
-        }
-    }
-    names
-}
-
-fn name(text: &str) -> String {
-    text.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect()
 }
 
 #[test]
@@ -227,5 +212,5 @@ fn rows_up_to_plan_are_pure() {
 #[test]
 fn imports_are_found_in_every_form() {
     let code = "use crate::a::{b, c};\nuse crate::{d::{e, f}, g, h as i};\nlet x = crate::j::k();\nmycrate::l;";
-    assert_eq!(imports(code), ["a", "d", "g", "h", "j"]);
+    assert_eq!(imports(code), ["a", "a", "d", "d", "g", "h", "j"]);
 }

@@ -5,6 +5,7 @@ mod backup;
 mod blocks;
 mod check;
 mod coverage;
+mod cycles;
 mod distribution;
 mod docs;
 mod files;

@@ -58,9 +58,9 @@ const OWN: &[&str] = &[
     "/var/lib/cni/networks/kubernetes",
     "/var/lib/cni/flannel",
     "/run/flannel",
-    crate::node::static_pods::LAST_GOOD,
+    crate::node::static_pods::rewrite::LAST_GOOD,
     security::POLICIES,
-    crate::node::renew::UNFINISHED,
+    crate::node::certificates::UNFINISHED,
 ];
 
 /// Folders of the kubelet that may be links, or disks of their own.

@@ -4,10 +4,13 @@
 
 use std::collections::BTreeMap;
 
-use super::{CONFIGS, FOLDER, KUBELET, SERVERS};
+use super::files::{CONFIGS, FOLDER, SERVERS};
 use crate::{
     model::{etcd::EtcdLayout, hex::Hex, observe::Seen},
-    node::{kubelet, kubelet_certificate},
+    node::{
+        kubelet_certificate,
+        kubelet_files::{self, KUBELET},
+    },
     pki::{Trusted, bundle},
     render::{endpoint::CA_PATH, etcd},
     shell,
@@ -56,7 +59,7 @@ pub fn script() -> String {
             ("kb_service_file", &etcd::UNIT_PATH),
             ("kb_service", &EtcdLayout::UNIT),
             ("kb_servers", &SERVERS.join(" ")),
-            ("kb_due", &kubelet::DUE),
+            ("kb_due", &kubelet_files::DUE),
         ],
     ))
 }

@@ -1,7 +1,7 @@
 //! The ops that replace a node's CAs. Certificates are part of the scripts. Keys come as late inputs, or are already on
 //! the control plane.
 
-use super::{CAS, CONFIGS, FOLDER, SIGNING};
+use super::files::{CAS, CONFIGS, FOLDER, SIGNING};
 use crate::{
     model::{
         etcd::EtcdLayout,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value as Json, json};
 
 use crate::{
-    node::rotate,
+    node::rotate::files::SIGNING,
     pki::is_bundle,
     render::{
         images,
@@ -71,7 +71,7 @@ impl Manifest {
         let tag = if other { image.as_str() } else { found.as_str() }.rsplit(':').next().unwrap_or_default();
         let mut wanted = flags_with(context.spec, context.node, component, tag);
         if component == Component::ControllerManager && context.ca_crt.is_some_and(is_bundle) {
-            wanted.insert("cluster-signing-cert-file".to_owned(), rotate::SIGNING.to_owned());
+            wanted.insert("cluster-signing-cert-file".to_owned(), SIGNING.to_owned());
         }
         let command = container.get("command").and_then(Value::as_sequence).cloned().unwrap_or_default();
         let words: Vec<&str> = command.iter().filter_map(Value::as_str).collect();

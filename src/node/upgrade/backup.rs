@@ -1,11 +1,10 @@
 //! The backup that a control plane makes of itself before a change: a snapshot of etcd and `/etc/kubernetes`.
 
-use super::Context;
 use crate::{
     model::{etcd::EtcdLayout, op::Op, version::KubeVersion},
     render::snapshot,
     shell,
-    step::op,
+    step::{Context, op},
 };
 
 const BACKUP_S: u32 = 600;

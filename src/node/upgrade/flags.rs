@@ -1,6 +1,5 @@
 //! Checks whether the components of the new version accept their flags.
 
-use super::Context;
 use crate::{
     model::op::Op,
     render::{
@@ -8,7 +7,7 @@ use crate::{
         static_pods::{Component, flags},
     },
     shell::{quote, words},
-    step::op,
+    step::{Context, op},
 };
 
 const TRY_S: u32 = 180;

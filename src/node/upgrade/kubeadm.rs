@@ -1,11 +1,11 @@
 //! `kubeadm upgrade`: static pods, certificates, and the configuration in the cluster that kubelets read.
 
-use super::{BEGUN, Context, stamp_path, target};
+use super::stamp::{BEGUN, stamp_path};
 use crate::model::{image::ImageRef, op::Op, version::KubeVersion};
 use crate::node::{etcd_guard, policies};
 use crate::render;
 use crate::shell;
-use crate::step::op;
+use crate::step::{Context, op};
 
 /// kubeadm waits five minutes for each of four static pods. An idle control plane takes one minute for all.
 const UPGRADE_S: u32 = 1500;
@@ -88,6 +88,11 @@ fn pause_edit(version: KubeVersion, image: &ImageRef) -> String {
         true => format!(r#"s#\(--pod-infra-container-image=\)[^ "]*#\1{image}#"#),
         false => r#"s# *--pod-infra-container-image=[^ "]*##"#.to_owned(),
     }
+}
+
+/// The version that the node is upgraded to.
+pub(super) fn target(context: &Context<'_>) -> KubeVersion {
+    context.spec.kubernetes()
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use crate::{
     model::{etcd::EtcdLayout, op::Op},
-    node::{etcd_guard, kubelet},
+    node::{etcd_guard, kubelet_files},
     shell,
     step::op,
 };
@@ -36,7 +36,7 @@ pub fn restart_with_static_pods(etcd: EtcdLayout) -> Op {
 
 /// Shell code that restarts kubelet and waits until it's healthy.
 fn text() -> String {
-    shell::file(include_str!("kubelet/restart.sh"), &[("kb_due", &kubelet::DUE)])
+    shell::file(include_str!("kubelet/restart.sh"), &[("kb_due", &kubelet_files::DUE)])
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ mod flags;
 mod kubeadm;
 mod kubelet;
 mod packages;
+mod stamp;
 
 pub use backup::{FOLDER, backup, keep};
 pub use certificates::{outlive, renew_etcd_client};
@@ -27,20 +28,13 @@ use crate::{
         version::KubeVersion,
     },
     render,
-    step::{Context, write},
+    step::Context,
 };
+use kubeadm::target;
+use stamp::{BEGUN, stamp_path};
 
 /// The static pods whose image tag is the version of Kubernetes.
 pub const COMPONENTS: [&str; 3] = ["kube-apiserver", "kube-controller-manager", "kube-scheduler"];
-
-/// The stamp of the last `kubeadm upgrade` on a node: `v1.31.13 begun` when it started, `v1.31.13 apply` or `v1.31.13
-/// node` when it finished. Until the kubelet package changes, nothing else shows that.
-fn stamp_path() -> String {
-    format!("{}/kubeadm-upgrade", write::STAMPS)
-}
-
-/// The stamp's text until kubeadm has finished.
-const BEGUN: &str = "begun";
 
 /// What must be read on a node in addition to what its steps read.
 pub fn reads() -> Vec<Read> {
@@ -154,9 +148,4 @@ fn numbers(tag: &str) -> Option<Vec<u32>> {
 pub fn pod_version(live: &Live, node: &NodeName, component: &str) -> Option<KubeVersion> {
     let pod = live.static_pods.get(&(node.clone(), component.to_owned()))?;
     pod.tag().parse().ok()
-}
-
-/// The version that the node is upgraded to.
-fn target(context: &Context<'_>) -> KubeVersion {
-    context.spec.kubernetes()
 }

@@ -1,11 +1,10 @@
 //! The packages of another version. They are held again afterwards, whatever happens.
 
-use super::Context;
 use crate::{
     model::{cluster::ClusterSpec, op::Op, step::Package},
     render,
     shell::{self, words},
-    step::{apt, op},
+    step::{Context, apt, op},
 };
 
 const PROBE_S: u32 = 300;

@@ -43,7 +43,7 @@ use crate::{
         step::{Action, Step, StepKind},
     },
     node::{
-        self,
+        self, etcd_conversion,
         etcd_takeover::{self, Stage},
     },
     step::{Context, op},
@@ -86,7 +86,7 @@ pub fn build(input: &Input) -> Plan {
 
 /// Whether a conversion has started and hasn't finished. `settled` is the cluster with its current layout.
 pub fn is_under_way(settled: &ClusterSpec, cluster: &Cluster, observations: &BTreeMap<NodeName, Observation>) -> bool {
-    etcd_takeover::is_under_way(settled, cluster.live(), facts(observations))
+    etcd_conversion::is_under_way(settled, cluster.live(), facts(observations))
 }
 
 /// Whether the API is down because of an unfinished conversion, on the only control plane or on too many.

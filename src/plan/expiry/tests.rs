@@ -9,7 +9,7 @@ use crate::{
         observe::CommandSeen,
         plan::{Chain, Change},
     },
-    node::{kubelet_certificate, renew::UNFINISHED},
+    node::{certificates::UNFINISHED, kubelet_certificate},
     plan::{self, expand, item},
     playbook,
     step::testing::{self, sh},

@@ -17,7 +17,8 @@ use crate::{
     },
     node::{
         kubelet_certificate,
-        rotate::{CAS, FOLDER, KUBELET, SERVERS, signer},
+        kubelet_files::KUBELET,
+        rotate::{CAS, FOLDER, SERVERS, signer},
         upgrade,
     },
     pki::{Ca, SharedPath, Trusted},

@@ -10,7 +10,10 @@ use crate::{
         etcd::EtcdLayout,
         plan::{Chain, Owner, Refusal},
     },
-    node::rotate::{CAS, CONFIGS, FOLDER, KUBELET},
+    node::{
+        kubelet_files::KUBELET,
+        rotate::{CAS, CONFIGS, FOLDER},
+    },
     pki::{Ca, bundle},
     render::endpoint::CA_PATH,
 };

@@ -132,7 +132,7 @@ impl Lab {
         part("file 10 /etc/kbootstrap/endpoint-ca.crt".into(), endpoint);
         part("trust 10 /etc/kubernetes/kubelet.conf".into(), ca.clone());
         let client = leaf(signing, SharedPath::CaCrt, SharedPath::CaKey);
-        for path in [node::rotate::KUBELET, node::kubelet_certificate::PATH] {
+        for path in [node::kubelet_files::KUBELET, node::kubelet_certificate::PATH] {
             part(format!("file 10 {path}"), client.clone());
         }
         part("since 0 kubelet".into(), "20".into());

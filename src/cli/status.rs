@@ -33,7 +33,7 @@ use crate::{
         node::{NodeSpec, Role},
         observe::{Observation, facts},
     },
-    node::{certificates, etcd_conversion},
+    node::{certificates, etcd},
     plan::{convert, damage::Members, expiry, layout, repair::FULL},
     render::images,
     transport::{Connector, Reuse},
@@ -259,7 +259,7 @@ fn shown(seen: &ControlPlanes, cluster: &Cluster) -> Shown {
 
 /// The reason shown while a conversion of etcd is unfinished.
 fn between(settled: &ClusterSpec, cluster: &Cluster, seen: &ControlPlanes) -> Option<String> {
-    let (what, next) = etcd_conversion::UNDER_WAY;
+    let (what, next) = etcd::conversion::UNDER_WAY;
     convert::is_under_way(settled, cluster, &seen.observations).then(|| format!("{what}: {next}"))
 }
 

@@ -24,7 +24,7 @@ use crate::{
         observe::Observation,
         plan::{Extent, Notice, Owner, Plan, RefusalCause},
     },
-    node::etcd_conversion,
+    node::etcd,
     plan::{check, convert, layout, newer},
 };
 
@@ -316,6 +316,6 @@ pub fn refuse_in_between(
     if !convert::is_under_way(settled, cluster, observations) {
         return Ok(());
     }
-    let (reason, hint) = etcd_conversion::UNDER_WAY;
+    let (reason, hint) = etcd::conversion::UNDER_WAY;
     Err(Error::new("start").cause(reason).hint(hint))
 }

@@ -1,6 +1,6 @@
 //! `kubeadm init` on the first control plane only, and the phases that an interrupted init left out.
 
-use super::{etcd_alone, etcd_client, kubeadm, kubelet_certificate, policies, restore};
+use super::{etcd, kubeadm, kubelet_certificate, policies, restore};
 use crate::{
     facts::control_plane,
     model::{
@@ -62,12 +62,12 @@ fn init_op(context: &Context<'_>) -> Op {
     let restoring = context.seen.facts.kubernetes.restoring;
     let before = match (etcd, restoring) {
         (EtcdLayout::Stacked, true) => restore::before_init(context),
-        (EtcdLayout::Stacked, false) if seals(context.spec) => etcd_alone::found(context),
+        (EtcdLayout::Stacked, false) if seals(context.spec) => etcd::alone::found(context),
         (EtcdLayout::Stacked, false) => String::new(),
-        (EtcdLayout::Service, true) => etcd_client::before_kubeadm(context),
+        (EtcdLayout::Service, true) => etcd::client::before_kubeadm(context),
         (EtcdLayout::Service, false) => {
             let refuse = shell::file(include_str!("init/refuse_cluster.sh"), &[]);
-            [etcd_client::before_kubeadm(context), asking(etcd), refuse].join("\n")
+            [etcd::client::before_kubeadm(context), asking(etcd), refuse].join("\n")
         }
     };
     let after = if restoring { restore::after_init(context) } else { String::new() };

@@ -2,8 +2,10 @@
 //! planes. An unfinished join is repeated only if it's certain that nothing gets lost.
 
 use super::{
-    etcd_conversion,
-    etcd_membership::{self, Member, member},
+    etcd::{
+        self,
+        membership::{Member, member},
+    },
     even, kubeadm, kubelet_certificate,
     kubelet_files::{self, kubelet_credentials},
     node_object::await_node,
@@ -193,7 +195,7 @@ fn missing_manifests(context: &Context<'_>) -> Vec<&'static str> {
     }
     let mut wanted = vec!["kube-apiserver.yaml", "kube-controller-manager.yaml", "kube-scheduler.yaml"];
     // A member that is being converted is reported by its own step.
-    let converting = || etcd_conversion::is_under_way(context.spec, context.live(), context.facts);
+    let converting = || etcd::conversion::is_under_way(context.spec, context.live(), context.facts);
     if context.spec.etcd.manifest().is_some() && !converting() {
         wanted.push("etcd.yaml");
     }
@@ -261,7 +263,7 @@ fn refuse_voter(context: &Context<'_>) -> String {
     }
     let (certificate, _) = context.spec.etcd.client_certificate();
     let refuse = shell::file(include_str!("join/refuse_voter.sh"), &[("kb_client_certificate", &certificate)]);
-    format!("{}\n{refuse}", etcd_membership::functions(context))
+    format!("{}\n{refuse}", etcd::membership::functions(context))
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Helpers to run kubeadm: files with the token filled in, and a reset of a node that loses nothing.
 
-use super::etcd_service;
+use super::etcd;
 use crate::{
     model::{encryption, etcd::EtcdLayout, op::Op},
     pki::SharedPath,
@@ -80,7 +80,7 @@ pub fn set_aside_script(check: &str, etcd: Option<EtcdLayout>, keep_pki: bool) -
             ("kb_apart_key", &apart),
         ],
     );
-    let end = etcd.map_or_else(String::new, |_| shell::function("kb_end_etcd_service", &etcd_service::end()));
+    let end = etcd.map_or_else(String::new, |_| shell::function("kb_end_etcd_service", &etcd::service::end()));
     format!("{check}\n{end}{script}")
 }
 

@@ -8,17 +8,6 @@ pub mod certificates;
 mod cri_dockerd;
 pub mod encryption;
 pub mod etcd;
-mod etcd_alone;
-pub mod etcd_certificate;
-mod etcd_client;
-pub mod etcd_conversion;
-mod etcd_guard;
-mod etcd_member;
-mod etcd_membership;
-pub mod etcd_recovery;
-pub mod etcd_repair;
-mod etcd_service;
-pub mod etcd_takeover;
 mod even;
 mod init;
 mod join;
@@ -49,7 +38,7 @@ pub mod upgrade;
 pub mod virtual_ip;
 pub mod volumes;
 
-pub use etcd_member::LEAVE as ETCD_LEAVE;
+pub use etcd::member::LEAVE as ETCD_LEAVE;
 pub use pki::DRAFT as PKI_DRAFT;
 
 use crate::{
@@ -118,7 +107,7 @@ fn reads_of_action(action: Action) -> Vec<Read> {
         Action::CriDockerd => cri_dockerd::reads(),
         Action::ImageMirrors => mirrors::reads(),
         Action::Pki => pki::reads(),
-        Action::EtcdMember => etcd_member::reads(),
+        Action::EtcdMember => etcd::member::reads(),
         Action::StaticPods => static_pods::reads(),
         Action::KubeletConfig => kubelet::reads(),
         Action::BackupSchedule => schedule::reads(),
@@ -133,7 +122,7 @@ fn judge_action(action: Action, context: &Context<'_>) -> Verdict {
         Action::CriDockerd => cri_dockerd::judge(context),
         Action::ImageMirrors => mirrors::judge(context),
         Action::Pki => pki::judge(context),
-        Action::EtcdMember => etcd_member::judge(context),
+        Action::EtcdMember => etcd::member::judge(context),
         Action::Encryption => encryption::judge(context),
         Action::KubeadmInit => init::judge(context),
         Action::KubeadmJoin => join::judge(context),

@@ -1,7 +1,7 @@
 //! Makes a node that has [joined](super::join) a control plane. Only this part needs a turn, because it changes etcd's members.
 
 use super::{
-    encryption, etcd_client, etcd_membership,
+    encryption, etcd,
     join::{self, JOIN_S, State},
     kubeadm, policies,
 };
@@ -22,7 +22,7 @@ pub fn judge(context: &Context<'_>) -> Verdict {
         return Verdict::Satisfied;
     }
     let keys = context.spec.encryption.is_some().then(encryption::bring);
-    let ops = keys.into_iter().chain([promote_op(context), etcd_membership::settle_op(context)]);
+    let ops = keys.into_iter().chain([promote_op(context), etcd::membership::settle_op(context)]);
     op::change(vec![format!("+ {} becomes a control plane", context.node.name)], ops.collect())
 }
 
@@ -30,9 +30,9 @@ fn promote_op(context: &Context<'_>) -> Op {
     let etcd = context.spec.etcd;
     let prepare = match etcd {
         EtcdLayout::Stacked => {
-            etcd_membership::functions(context) + "kb_healthcheck; kb_drop_learner; kb_settle || exit 1"
+            etcd::membership::functions(context) + "kb_healthcheck; kb_drop_learner; kb_settle || exit 1"
         }
-        EtcdLayout::Service => etcd_client::before_kubeadm(context),
+        EtcdLayout::Service => etcd::client::before_kubeadm(context),
     };
     let facts = NodeFacts { resolved_stub: context.seen.facts.os.resolved_stub };
     let config = promotion(context.spec, context.node, facts);

@@ -1,6 +1,6 @@
 //! Reboots a machine.
 
-use super::etcd_guard;
+use super::etcd;
 use crate::{
     facts::{
         boot::{BOOT_ID, REASONS},
@@ -36,7 +36,7 @@ pub fn is_under_way(facts: &Facts) -> bool {
 /// Reboots the machine, unless it has left the boot with this id. `timeout` is how long it may be away.
 pub fn reboot(context: &Context<'_>, boot: &str, when: When, timeout: Timeout) -> Op {
     let is_member = context.spec.is_member(context.node);
-    let before = if is_member { etcd_guard::guard() } else { ":".to_owned() };
+    let before = if is_member { etcd::guard::guard() } else { ":".to_owned() };
     let start = shell::file(
         include_str!("reboot/start.sh"),
         &[

@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use super::{
-    certificates, etcd_guard, kubeadm,
+    certificates, etcd, kubeadm,
     kubelet_files::{self, kubelet_credentials},
     node_object::await_node,
     restore, upgrade,
@@ -93,7 +93,7 @@ pub(super) fn judge_hostname(context: &Context<'_>) -> Verdict {
     );
     // Static pods have the node's name in theirs, so they may be created again.
     let has_etcd = context.node.is_control_plane() && context.spec.etcd == EtcdLayout::Stacked;
-    ops.push(if has_etcd { etcd_guard::guarded(upgrade::restart()) } else { upgrade::restart() });
+    ops.push(if has_etcd { etcd::guard::guarded(upgrade::restart()) } else { upgrade::restart() });
     Verdict::Change(Change { diff, ops, disrupts: Some("kubelet restarts on a running node".to_owned()) })
 }
 

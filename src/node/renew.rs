@@ -2,7 +2,7 @@
 
 use super::{
     certificates::UNFINISHED,
-    etcd_client, etcd_guard, kubeadm,
+    etcd, kubeadm,
     kubelet_files::{self, kubelet_credentials},
     rotate,
     static_pods::health,
@@ -38,7 +38,7 @@ pub fn certificates(context: &Context<'_>) -> Op {
     let (servers, etcd_client) = match context.spec.etcd {
         EtcdLayout::Stacked => ("apiserver etcd/server etcd/peer", None),
         // For kubeadm, etcd is external, so it doesn't renew the client certificate for etcd.
-        EtcdLayout::Service => ("apiserver", Some(etcd_client::sign(context))),
+        EtcdLayout::Service => ("apiserver", Some(etcd::client::sign(context))),
     };
     let renew = shell::file(include_str!("renew/certificates.sh"), &[("kb_servers", &servers)]);
     let mut script =
@@ -65,7 +65,7 @@ pub fn credentials(late: Late) -> Op {
 /// Restarts the components of a control plane one at a time, and waits until each is healthy with its new certificates.
 pub fn servers(context: &Context<'_>) -> Op {
     match context.spec.etcd {
-        EtcdLayout::Stacked => etcd_guard::guarded(restart(context)),
+        EtcdLayout::Stacked => etcd::guard::guarded(restart(context)),
         EtcdLayout::Service => restart(context).needs_turn(),
     }
 }

@@ -5,7 +5,7 @@
 //! and etcd recommends this for lost members ("restore on one, reset the others, join again").
 
 use super::{
-    etcd_alone, etcd_service,
+    etcd,
     kubeadm::{SET_ASIDE_S, refuse_over_state, set_aside_script},
     shared,
 };
@@ -53,7 +53,7 @@ pub fn fence(spec: &ClusterSpec) -> Op {
 /// Stops the etcd member on a machine that isn't a control plane, and moves its data aside. Everything else there keeps
 /// running. If the member stayed, it would have no quorum, and the restored API servers would get errors from it.
 pub fn fence_witness() -> Op {
-    let script = ["kb_new_aside", &etcd_service::end()].join("\n");
+    let script = ["kb_new_aside", &etcd::service::end()].join("\n");
     op::node("etcd.end", "stop its etcd member, and move its data aside", script, FENCE_S)
 }
 
@@ -82,7 +82,7 @@ pub fn lay(spec: &ClusterSpec, parts: &[Part]) -> Op {
 
 /// Shell code that creates a member's data from the snapshot, before init.
 pub fn before_init(context: &Context<'_>) -> String {
-    etcd_alone::of_image(context) + &etcd_alone::from_snapshot(context, FOLDER)
+    etcd::alone::of_image(context) + &etcd::alone::from_snapshot(context, FOLDER)
 }
 
 /// Shell code for after init: deletes the Node objects of the old control planes, restarts the pod network on the

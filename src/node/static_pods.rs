@@ -6,7 +6,7 @@ pub(super) mod health;
 mod manifest;
 pub(super) mod rewrite;
 
-use super::{etcd_guard, etcd_repair, policies, strays};
+use super::{etcd, policies, strays};
 use crate::{
     model::{
         etcd::EtcdLayout,
@@ -45,11 +45,11 @@ pub fn judge_only(context: &Context<'_>, components: &[Component]) -> Verdict {
     }
     for &component in components {
         let is_etcd = component == Component::Etcd;
-        if is_etcd && (context.spec.etcd != EtcdLayout::Stacked || etcd_guard::must_wait(context).is_some()) {
+        if is_etcd && (context.spec.etcd != EtcdLayout::Stacked || etcd::guard::must_wait(context).is_some()) {
             continue;
         }
         let change = match is_etcd && context.seen.facts.kubernetes.etcd_state.trouble.is_some() {
-            true => Ok(etcd_repair::of_pod(context)),
+            true => Ok(etcd::repair::of_pod(context)),
             false => mend(context, component),
         };
         match change {
@@ -57,7 +57,7 @@ pub fn judge_only(context: &Context<'_>, components: &[Component]) -> Verdict {
             Ok(Some(change)) => {
                 diff.extend(change.diff);
                 ops.extend(change.ops);
-                ops.extend(super::etcd::make_room(context).filter(|_| is_etcd));
+                ops.extend(etcd::maintenance::make_room(context).filter(|_| is_etcd));
                 restarts.push(component.name());
             }
             Err(why) => {

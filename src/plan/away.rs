@@ -14,7 +14,7 @@ use crate::{
         rolling::{HealthSource, Settle},
         version::KubeVersion,
     },
-    node::etcd_repair,
+    node::etcd,
     step::op,
 };
 
@@ -107,7 +107,7 @@ pub fn around_restarts(input: &Input, mut plan: Plan) -> Plan {
         let Some(mut before) = away.divert(nodes.clone()) else { continue };
         let (restart, mut after) = (&mut chain.items[at], away.back_on(nodes));
         if let Verdict::Change(change) = &mut restart.verdict {
-            change.ops.push(etcd_repair::wake_api_server_after(60));
+            change.ops.push(etcd::repair::wake_api_server_after(60));
         }
         (before.waits, before.turn) = (std::mem::take(&mut restart.waits), restart.turn.clone());
         (after.opens, after.turn) = (std::mem::take(&mut restart.opens), restart.turn.clone());

@@ -72,7 +72,7 @@ pub fn build(input: &Input) -> Plan {
 fn postpone(plan: &mut Plan, input: &Input, basis: &Basis) {
     for node in input.spec.members() {
         let Some(Observation::Seen(seen)) = input.observations.get(&node.name) else { continue };
-        let Some(why) = node::etcd_repair::postponed(&basis.context(node, seen)) else { continue };
+        let Some(why) = node::etcd::repair::postponed(&basis.context(node, seen)) else { continue };
         plan.extent = Extent::Postpones;
         plan.notices.push(Notice {
             node: Some(node.name.clone()),

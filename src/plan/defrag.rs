@@ -43,10 +43,13 @@ pub fn build(input: &Input) -> Plan {
     for (at, &(name, etcd)) in order.iter().enumerate() {
         let mut items = turn_items(spec, name, etcd, alarm);
         if alarm && at == 0 {
-            items.insert(0, change("etcd.compact", "old revisions are deleted", vec![etcd::compact(spec.etcd)], None));
+            items.insert(
+                0,
+                change("etcd.compact", "old revisions are deleted", vec![etcd::maintenance::compact(spec.etcd)], None),
+            );
         }
         if alarm && at + 1 == order.len() {
-            items.push(change("etcd.disarm", "etcd accepts writes again", vec![etcd::disarm()], None));
+            items.push(change("etcd.disarm", "etcd accepts writes again", vec![etcd::maintenance::disarm()], None));
         }
         turns.add(&mut items, |_| true, Gate::Rolled(name.clone()));
         due.insert(name, items);
@@ -80,7 +83,8 @@ pub fn build(input: &Input) -> Plan {
 /// The steps of one member.
 fn turn_items(spec: &ClusterSpec, name: &NodeName, etcd: &Etcd, alarm: bool) -> Vec<Item> {
     let disrupts = Some("the member doesn't answer until it's done".to_owned());
-    let defragment = change("etcd.defragment", &words(etcd), vec![etcd::defragment(etcd.is_full())], disrupts);
+    let defragment =
+        change("etcd.defragment", &words(etcd), vec![etcd::maintenance::defragment(etcd.is_full())], disrupts);
     if alarm {
         // Until it's cleared, no member counts as healthy.
         return vec![defragment];

@@ -18,7 +18,7 @@ use crate::{
         plan::{Chain, Change, Extent, Gate, Owner, Plan, Refusal, Verdict},
         trouble::Trouble,
     },
-    node::{etcd_recovery, etcd_repair},
+    node::etcd,
     step::{Context, op, write::ASIDE},
 };
 
@@ -137,8 +137,8 @@ fn continue_with(input: &Input<'_>, name: &NodeName) -> Result<Vec<Chain>, Refus
             "check the inventory's addresses. Without a control plane, run `kbootstrap restore` with a backup",
         ));
     };
-    let mut ops = vec![etcd_recovery::recover(&basis.context(node, survivor))];
-    ops.extend(node.is_control_plane().then(etcd_repair::wake_api_server));
+    let mut ops = vec![etcd::recovery::recover(&basis.context(node, survivor))];
+    ops.extend(node.is_control_plane().then(etcd::repair::wake_api_server));
     let recover = match is_recovered_witness(input, name) {
         true => Verdict::Satisfied,
         false => Verdict::Change(Change {
@@ -156,7 +156,7 @@ fn continue_with(input: &Input<'_>, name: &NodeName) -> Result<Vec<Chain>, Refus
     }
     recover.opens.add(Gate::MembersStarted);
     let context = Context { leader: name, ..basis.context(first, first_seen) };
-    let ops = vec![etcd_recovery::join(&context), etcd_repair::wake_api_server()];
+    let ops = vec![etcd::recovery::join(&context), etcd::repair::wake_api_server()];
     let mut join =
         item("recover.join", "an API server uses it", op::change(vec![format!("+ etcd member {}", first.name)], ops));
     join.waits.push(Gate::MembersStarted);

@@ -21,7 +21,7 @@ use crate::{
         plan::{Chain, Change, Gate, Item, Notice, Owner, Plan, Verdict},
         rolling::HealthSource,
     },
-    node::{etcd_certificate, kubelet_certificate, kubelet_files::KUBELET, renew, upgrade},
+    node::{etcd, kubelet_certificate, kubelet_files::KUBELET, renew, upgrade},
     step::{Context, op},
 };
 
@@ -163,7 +163,7 @@ fn kubelet(context: &Context<'_>, found: Found<'_>) -> Item {
 fn etcd(context: &Context<'_>, lives: bool) -> Verdict {
     Verdict::Change(Change {
         diff: vec!["~ renew the certificate of its etcd member".to_owned()],
-        ops: vec![etcd_certificate::renew(context, lives)],
+        ops: vec![etcd::certificate::renew(context, lives)],
         disrupts: lives.then(|| format!("the etcd member on {} restarts", context.node.name)),
     })
 }

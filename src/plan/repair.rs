@@ -9,7 +9,7 @@ use crate::{
         plan::{Chain, Extent, Notice, Owner, Plan, Refusal, Verdict},
         trouble::Trouble,
     },
-    node::{etcd_conversion, etcd_repair},
+    node::etcd,
 };
 
 const STEP: (&str, &str) = ("repair.etcd", "its etcd member works");
@@ -18,7 +18,7 @@ const STEP: (&str, &str) = ("repair.etcd", "its etcd member works");
 pub fn build(input: &Input<'_>) -> Option<Plan> {
     let basis = Basis::of(input);
     let is_ours = basis.identity.as_ref().is_some_and(|identity| identity.name == input.spec.name);
-    if !is_ours || etcd_conversion::is_under_way(input.spec, input.cluster.live(), &basis.facts) {
+    if !is_ours || etcd::conversion::is_under_way(input.spec, input.cluster.live(), &basis.facts) {
         return None;
     }
     let members = Members::of(input.spec, input.cluster, input.observations);
@@ -34,7 +34,7 @@ pub fn build(input: &Input<'_>) -> Option<Plan> {
         match (trouble, input.cluster) {
             (Trouble::Stopped | Trouble::Crashes(_), Cluster::Live(_)) => {}
             (Trouble::Stopped | Trouble::Crashes(_), _) => {
-                repairs.push((name, trouble, etcd_repair::judge(&basis.context(node, seen))));
+                repairs.push((name, trouble, etcd::repair::judge(&basis.context(node, seen))));
             }
             _ => refusals.push((name, finding)),
         }

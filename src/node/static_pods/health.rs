@@ -1,11 +1,11 @@
 //! How a script asks a component of its control plane whether it's healthy.
 
-use crate::{node::etcd_guard, render::static_pods::Component};
+use crate::{node::etcd, render::static_pods::Component};
 
 /// Shell condition that is true if a component of this control plane reports itself healthy.
 pub fn well(component: Component) -> String {
     match component {
-        Component::Etcd => etcd_guard::HAS_QUORUM.to_owned(),
+        Component::Etcd => etcd::guard::HAS_QUORUM.to_owned(),
         Component::ApiServer => ask(6443, "readyz"),
         Component::ControllerManager => ask(10257, "healthz"),
         Component::Scheduler => ask(10259, "healthz"),

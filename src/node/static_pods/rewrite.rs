@@ -3,14 +3,14 @@
 use super::{health::well, manifest::Manifest};
 use crate::{
     model::{op::Op, plan::Change},
-    node::etcd_guard,
+    node::etcd,
     render::static_pods::Component,
     shell,
     step::{Context, op},
 };
 
 /// The script waits up to 90 s for the old pod, five minutes for the new one, and five more if it restores the last manifest.
-const RESTART_S: u32 = 720 + etcd_guard::GUARD_S;
+const RESTART_S: u32 = 720 + etcd::guard::GUARD_S;
 
 /// The folder of the last manifests that worked. Each exists until its successor works, too, so that an interrupted run loses
 /// nothing.
@@ -46,7 +46,7 @@ pub fn mend(context: &Context<'_>, component: Component) -> Result<Option<Change
 fn replace(component: Component, text: &str) -> Op {
     let name = component.name();
     let before = match component {
-        Component::Etcd => etcd_guard::guard(),
+        Component::Etcd => etcd::guard::guard(),
         _ => ":".to_owned(),
     };
     let replace = shell::file(

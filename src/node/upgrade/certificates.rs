@@ -1,7 +1,7 @@
 //! Certificates in an upgrade: whether they stay valid until it's over, and the one that kubeadm doesn't renew.
 
 use crate::model::{etcd::EtcdLayout, op::Op};
-use crate::node::etcd_client;
+use crate::node::etcd;
 use crate::shell;
 use crate::step::{Context, op};
 
@@ -22,5 +22,5 @@ pub fn outlive() -> Op {
 /// Renews the API server's client certificate for etcd. kubeadm leaves it out if etcd runs as a service.
 pub fn renew_etcd_client(context: &Context<'_>) -> Op {
     let what = "renew the API server's client certificate for etcd";
-    op::node("etcd.renew-client", what, etcd_client::sign(context), op::QUICK_S)
+    op::node("etcd.renew-client", what, etcd::client::sign(context), op::QUICK_S)
 }

@@ -2,7 +2,7 @@
 
 use super::stamp::{BEGUN, stamp_path};
 use crate::model::{image::ImageRef, op::Op, version::KubeVersion};
-use crate::node::{etcd_guard, policies};
+use crate::node::{etcd, policies};
 use crate::render;
 use crate::shell;
 use crate::step::{Context, op};
@@ -77,7 +77,7 @@ pub fn upgrade(verb: Verb, etcd: Etcd, context: &Context<'_>) -> Op {
         ],
     );
     let op = op::node("kubeadm.upgrade", what, policies + &upgrade, UPGRADE_S).needs_turn();
-    if etcd == Etcd::Changes { etcd_guard::guarded(op) } else { op }
+    if etcd == Etcd::Changes { etcd::guard::guarded(op) } else { op }
 }
 
 /// sed's command for the pause image in kubelet's flags, which kubeadm writes at init and join, and never updates. With the old

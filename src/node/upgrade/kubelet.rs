@@ -2,7 +2,7 @@
 
 use crate::{
     model::{etcd::EtcdLayout, op::Op},
-    node::{etcd_guard, kubelet_files},
+    node::{etcd, kubelet_files},
     shell,
     step::op,
 };
@@ -31,7 +31,7 @@ pub fn restart_with_static_pods(etcd: EtcdLayout) -> Op {
     let script = shell::function("kb_restart", &text()) + &file;
     let what = "restart kubelet, and wait until it has re-created the static pods";
     let op = op::node(RESTART, what, script, RESTART_S + ANEW_S).needs_turn();
-    if etcd == EtcdLayout::Stacked { etcd_guard::guarded(op) } else { op }
+    if etcd == EtcdLayout::Stacked { etcd::guard::guarded(op) } else { op }
 }
 
 /// Shell code that restarts kubelet and waits until it's healthy.

@@ -9,7 +9,7 @@ use crate::{
         plan::{Item, Notice, Refusal, Verdict},
         step::Action,
     },
-    node::{self, etcd_takeover},
+    node::{self, etcd::takeover},
     pki,
     plan::{basis::refuse_unlisted, checked},
     render::{etcd, images},
@@ -98,7 +98,7 @@ fn healthy(conversion: &Conversion<'_>) -> Option<Refusal> {
 
 /// Checks of one control plane.
 pub fn node(conversion: &Conversion<'_>, context: &Context<'_>, stage: Stage) -> Option<Refusal> {
-    if let Some(refusal) = etcd_takeover::refusal(context) {
+    if let Some(refusal) = takeover::refusal(context) {
         return Some(refusal);
     }
     if stage != Stage::Pod {

@@ -43,8 +43,8 @@ use crate::{
         step::{Action, Step, StepKind},
     },
     node::{
-        self, etcd_conversion,
-        etcd_takeover::{self, Stage},
+        self,
+        etcd::{self, takeover::Stage},
     },
     step::{Context, op},
 };
@@ -78,15 +78,15 @@ pub fn build(input: &Input) -> Plan {
     let end = layout::of_layout(EtcdLayout::Service, input.spec, input.cluster, input.observations);
     let spec = without_newcomer(&end, input);
     let basis = Basis::of(&with(input, &spec));
-    let stages =
-        control_planes(input).map(|(node, seen)| (node.name.clone(), etcd_takeover::stage(&basis.context(node, seen))));
+    let stages = control_planes(input)
+        .map(|(node, seen)| (node.name.clone(), etcd::takeover::stage(&basis.context(node, seen))));
     let stages = stages.collect();
     Conversion { input, live, before, spec: &spec, basis, end: &end, stages }.plan()
 }
 
 /// Whether a conversion has started and hasn't finished. `settled` is the cluster with its current layout.
 pub fn is_under_way(settled: &ClusterSpec, cluster: &Cluster, observations: &BTreeMap<NodeName, Observation>) -> bool {
-    etcd_conversion::is_under_way(settled, cluster.live(), facts(observations))
+    etcd::conversion::is_under_way(settled, cluster.live(), facts(observations))
 }
 
 /// Whether the API is down because of an unfinished conversion, on the only control plane or on too many.
@@ -103,7 +103,7 @@ pub fn rescue(input: &Input) -> Plan {
     let mut plan = Plan::default();
     for (node, seen) in control_planes(input) {
         let verdict = match seen.facts.kubernetes.etcd_taken {
-            true => op::change(Vec::new(), vec![etcd_takeover::takeover(&basis.context(node, seen), false)]),
+            true => op::change(Vec::new(), vec![etcd::takeover::takeover(&basis.context(node, seen), false)]),
             false => Verdict::Satisfied,
         };
         plan.chains
@@ -207,7 +207,7 @@ impl Conversion<'_> {
             items.extend(self.schedule(&context));
             return items;
         }
-        items.push(runs(INSTALL, "the service is installed", etcd_takeover::install(&context)));
+        items.push(runs(INSTALL, "the service is installed", etcd::takeover::install(&context)));
         let around = Away { spec: self.spec, node, prefix: "convert." };
         // A member that doesn't answer isn't the leader, and can't be asked to hand over.
         let silent = context.seen.facts.kubernetes.etcd.is_none();
@@ -216,7 +216,7 @@ impl Conversion<'_> {
             1 => "the API doesn't answer until etcd has started as a service",
             _ => "the etcd member on this control plane stops, and starts again as a service",
         };
-        let ops = vec![etcd_takeover::takeover(&context, true)];
+        let ops = vec![etcd::takeover::takeover(&context, true)];
         let takeover = Verdict::Change(Change { diff: Vec::new(), ops, disrupts: Some(disrupts.to_owned()) });
         items.push(item(TAKEOVER.0, TAKEOVER.1, takeover));
         items.extend(self.schedule(&context));

@@ -220,7 +220,7 @@ fn other_plans_detect_an_unfinished_conversion() {
     world.taken_over("cp2");
     let usual = world.ask(crate::plan::build);
     let reasons: Vec<&str> = usual.refusals().map(|(_, _, refusal)| refusal.reason.as_str()).collect();
-    assert_eq!(reasons, [etcd_conversion::UNDER_WAY.0; 3], "a missing manifest isn't reported");
+    assert_eq!(reasons, [node::etcd::conversion::UNDER_WAY.0; 3], "a missing manifest isn't reported");
     for node in CONTROL_PLANES {
         world.taken_over(node);
     }

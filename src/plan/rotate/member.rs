@@ -14,7 +14,7 @@ use crate::{
         op::Op,
         plan::{Item, Verdict},
     },
-    node::etcd_certificate as certificate,
+    node::etcd::certificate,
     pki::Ca,
     step::Context,
 };

@@ -15,7 +15,7 @@ use crate::{
         version::KubeVersion,
     },
     node::{
-        etcd_certificate, kubelet_certificate, strays,
+        etcd, kubelet_certificate, strays,
         upgrade::{self, Etcd, Stage, Verb},
     },
     plan::{
@@ -180,7 +180,7 @@ fn window(upgrading: &Upgrading, context: &Context<'_>, stage: &Stage, inside: V
     items.extend(inside);
     if has_service && !stage.is_done() {
         // After the playbook's steps, which install the version of etcd that the member restarts with.
-        let ops = vec![etcd_certificate::renew(context, true)];
+        let ops = vec![etcd::certificate::renew(context, true)];
         items.push(runs("upgrade.etcd-certificate", "its etcd member has a new certificate", ops));
     }
     if !stage.is_done() {

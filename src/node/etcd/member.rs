@@ -2,8 +2,8 @@
 //! others, joined later, restarted with a new configuration, and removed when it's no longer wanted.
 
 use super::{
-    etcd_certificate, etcd_conversion, etcd_guard, etcd_membership,
-    etcd_service::{RESTART_S, end, restart_text, unit, variables},
+    certificate, conversion, guard, membership,
+    service::{RESTART_S, end, restart_text, unit, variables},
 };
 use crate::{
     model::{
@@ -37,8 +37,8 @@ pub fn reads() -> Vec<Read> {
 
 pub fn judge(context: &Context<'_>) -> Verdict {
     let (spec, node) = (context.spec, context.node);
-    if node.is_control_plane() && etcd_conversion::is_under_way(spec, context.live(), context.facts) {
-        return op::refused(etcd_conversion::UNDER_WAY.0, etcd_conversion::UNDER_WAY.1);
+    if node.is_control_plane() && conversion::is_under_way(spec, context.live(), context.facts) {
+        return op::refused(conversion::UNDER_WAY.0, conversion::UNDER_WAY.1);
     }
     // For a cluster that is still being created. Once it runs, `plan::fixed` refuses this.
     if let Some(given) = spec.etcd_given.filter(|given| *given != spec.etcd && node.is_control_plane()) {
@@ -59,7 +59,7 @@ pub fn judge(context: &Context<'_>) -> Verdict {
         && spec.is_member(node)
         && there.etcd.is_none()
         && !matches!(context.cluster, Cluster::Unknown { .. })
-        && etcd_membership::member(context) != etcd_membership::Member::Votes
+        && membership::member(context) != membership::Member::Votes
     {
         return op::refused(
             format!("etcd's data belongs on the disk for {disk}, which isn't mounted"),
@@ -73,7 +73,7 @@ pub fn judge(context: &Context<'_>) -> Verdict {
         let forming = matches!(context.cluster, Cluster::Absent | Cluster::HalfFormed { .. });
         return match context.has_etcd_unit() {
             false => Verdict::Satisfied,
-            true if !forming && etcd_membership::member(context) == etcd_membership::Member::Unknown => nobody_tells(),
+            true if !forming && membership::member(context) == membership::Member::Unknown => nobody_tells(),
             true => leave(context),
         };
     }
@@ -121,12 +121,12 @@ fn in_the_cluster(context: &Context<'_>) -> Verdict {
     let (name, there) = (&context.node.name, &context.seen.facts.kubernetes);
     let data = there.etcd_service;
     let is_damaged = !data || !matches!(there.etcd_state.trouble, None | Some(Trouble::Stopped | Trouble::Crashes(_)));
-    match etcd_membership::member(context) {
-        etcd_membership::Member::Votes | etcd_membership::Member::Unknown if stands(context) && data => sealed(context),
+    match membership::member(context) {
+        membership::Member::Votes | membership::Member::Unknown if stands(context) && data => sealed(context),
         // `plan::damage` names the repair. It mustn't be refused because of another damaged member.
-        etcd_membership::Member::Votes if is_damaged => Verdict::Satisfied,
-        etcd_membership::Member::Votes if etcd_guard::must_wait(context).is_some() => sealed(context),
-        etcd_membership::Member::Votes => {
+        membership::Member::Votes if is_damaged => Verdict::Satisfied,
+        membership::Member::Votes if guard::must_wait(context).is_some() => sealed(context),
+        membership::Member::Votes => {
             let wanted = etcd::unit(context.spec, context.node);
             let found = context.seen.text(etcd::UNIT_PATH);
             let mut diff = found.map(|found| diff::lines(&found, &wanted)).unwrap_or_default();
@@ -135,13 +135,13 @@ fn in_the_cluster(context: &Context<'_>) -> Verdict {
                 diff,
                 ops: [install(context), restart(context, &wanted)]
                     .into_iter()
-                    .chain(super::etcd::make_room(context))
+                    .chain(super::maintenance::make_room(context))
                     .collect(),
                 disrupts: Some(format!("the etcd member on {name} restarts")),
             })
         }
-        etcd_membership::Member::Unknown => nobody_tells(),
-        etcd_membership::Member::None | etcd_membership::Member::Learns => joins(context),
+        membership::Member::Unknown => nobody_tells(),
+        membership::Member::None | membership::Member::Learns => joins(context),
     }
 }
 
@@ -166,9 +166,9 @@ fn joins(context: &Context<'_>) -> Verdict {
 fn leave(context: &Context<'_>) -> Verdict {
     let name = &context.node.name;
     let script = [
-        etcd_membership::functions(context),
+        membership::functions(context),
         shell::function("kb_end", &end()),
-        shell::file(include_str!("etcd_member/leave.sh"), &[]),
+        shell::file(include_str!("member/leave.sh"), &[]),
     ]
     .concat();
     let op = op::node(LEAVE, "leave etcd, stop the service and move its data aside", script, START_S);
@@ -182,13 +182,13 @@ fn leave(context: &Context<'_>) -> Verdict {
 /// Installs the user, the programs and the certificate, unless they already exist.
 pub(super) fn install(context: &Context<'_>) -> Op {
     let script = shell::file(
-        include_str!("etcd_member/install.sh"),
+        include_str!("member/install.sh"),
         &[
             ("kb_programs", &etcd::programs(context.spec)),
             ("kb_image", &images::of_component(context.spec, Component::Etcd)),
         ],
     );
-    let script = [variables(), shell::function("kb_install_certificate", &etcd_certificate::bring()), script].concat();
+    let script = [variables(), shell::function("kb_install_certificate", &certificate::bring()), script].concat();
     let what = "install etcd, its user and its certificate";
     op::node_with("etcd.install", what, script, INSTALL_S, vec![Late::EtcdMember])
 }
@@ -196,18 +196,20 @@ pub(super) fn install(context: &Context<'_>) -> Op {
 /// The first start, with the initial members.
 fn form(context: &Context<'_>, alone: bool) -> Op {
     let (data, members) = match alone {
-        true => (super::restore::before_init(context) + "\n", etcd::initial_cluster(std::iter::once(context.node))),
+        true => {
+            (crate::node::restore::before_init(context) + "\n", etcd::initial_cluster(std::iter::once(context.node)))
+        }
         false => (String::new(), etcd::initial_cluster(context.spec.members())),
     };
-    let start = shell::file(include_str!("etcd_member/form.sh"), &[("kb_initial_cluster", &members)]);
+    let start = shell::file(include_str!("member/form.sh"), &[("kb_initial_cluster", &members)]);
     op::node("etcd.start", "start etcd", data + &unit(context) + &start, START_S).excused(Excuse::Founding)
 }
 
 /// Joins as a learner and becomes a voter once it has the data. Data of an earlier member on this machine is moved
 /// aside.
 pub(super) fn join_op(context: &Context<'_>) -> Op {
-    let join = shell::file(include_str!("etcd_member/join.sh"), &[]);
-    let script = etcd_membership::functions(context) + &unit(context) + &join;
+    let join = shell::file(include_str!("member/join.sh"), &[]);
+    let script = membership::functions(context) + &unit(context) + &join;
     op::node("etcd.join", "join etcd as a voting member", script, JOIN_S).stops_member()
 }
 

@@ -1,4 +1,4 @@
-//! Whether etcd is being converted from static pods to services. [`etcd_takeover`](super::etcd_takeover) converts one member.
+//! Whether etcd is being converted from static pods to services. [`takeover`](super::takeover) converts one member.
 
 use crate::model::{believed, cluster::ClusterSpec, etcd::EtcdLayout, facts::Facts, live::Live, name::NodeName};
 

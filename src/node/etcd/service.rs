@@ -1,6 +1,7 @@
 //! Shell code for the systemd service of an etcd member: it writes the unit, restarts or stops it, and waits for it.
 
-use super::{etcd_guard, static_pods::rewrite};
+use super::guard;
+use crate::node::static_pods::rewrite;
 use crate::{
     facts::etcd_member::FATAL,
     model::etcd::EtcdLayout,
@@ -10,7 +11,7 @@ use crate::{
 };
 
 /// The guard, and for each of two units 90 s to stop and three minutes to start.
-pub const RESTART_S: u32 = etcd_guard::GUARD_S + 600;
+pub const RESTART_S: u32 = guard::GUARD_S + 600;
 
 /// Shell variables with the service's unit, files and user, for all scripts about it.
 pub fn variables() -> String {
@@ -26,7 +27,7 @@ pub fn variables() -> String {
 
 /// Shell code that stops the service for good and moves its data to `$kb_aside/etcd`.
 pub fn end() -> String {
-    variables() + &shell::file(include_str!("etcd_service/end.sh"), &[("kb_all_programs", &etcd::PROGRAMS)])
+    variables() + &shell::file(include_str!("service/end.sh"), &[("kb_all_programs", &etcd::PROGRAMS)])
 }
 
 /// The [`variables`], and shell functions that write the unit file (`kb_put_unit`) and the parameters of the first start
@@ -37,7 +38,7 @@ pub fn unit(context: &Context<'_>) -> String {
 
 fn functions(context: &Context<'_>, unit: &str) -> String {
     let functions = shell::file(
-        include_str!("etcd_service/unit.sh"),
+        include_str!("service/unit.sh"),
         &[
             ("kb_unit", &unit),
             ("kb_identity_file", &identity::PATH),
@@ -52,14 +53,14 @@ fn functions(context: &Context<'_>, unit: &str) -> String {
 /// it gets the last good one again.
 pub fn restart_text(context: &Context<'_>, unit: &str) -> String {
     let good = format!("{}/{}", rewrite::LAST_GOOD, EtcdLayout::UNIT);
-    let restart = shell::file(include_str!("etcd_service/restart.sh"), &[("kb_good", &good)]);
-    etcd_guard::functions() + &functions(context, unit) + &restart
+    let restart = shell::file(include_str!("service/restart.sh"), &[("kb_good", &good)]);
+    guard::functions() + &functions(context, unit) + &restart
 }
 
 /// The shell function `kb_await_member`, which waits until this machine's member is healthy.
 pub fn healthy() -> String {
     let functions = shell::file(
-        include_str!("etcd_service/healthy.sh"),
+        include_str!("service/healthy.sh"),
         &[("kb_service", &EtcdLayout::UNIT), ("kb_member", &EtcdLayout::local_url())],
     );
     etcd::credentials(EtcdLayout::Service) + &functions + "\n"

@@ -1,7 +1,8 @@
 //! Starts an etcd member that is down although its data is there. This needs neither the API nor a quorum.
 
-use super::{
-    etcd_guard, etcd_member, kubeadm,
+use super::{guard, member};
+use crate::node::{
+    kubeadm,
     static_pods::{health, rewrite},
     upgrade,
 };
@@ -18,14 +19,14 @@ use crate::{
     step::{Context, diff, op},
 };
 
-const START_S: u32 = 240 + etcd_guard::GUARD_S;
+const START_S: u32 = 240 + guard::GUARD_S;
 
 /// Why this node's member keeps its old settings for now, although the inventory has others.
 pub fn postponed(context: &Context<'_>) -> Option<String> {
-    let why = etcd_guard::must_wait(context)?;
+    let why = guard::must_wait(context)?;
     let is_outdated = match context.spec.etcd {
         EtcdLayout::Stacked => !matches!(rewrite::mend(context, Component::Etcd), Ok(None)),
-        EtcdLayout::Service => etcd_member::is_outdated(context),
+        EtcdLayout::Service => member::is_outdated(context),
     };
     is_outdated.then_some(why)
 }
@@ -55,7 +56,7 @@ pub fn judge(context: &Context<'_>) -> Verdict {
 }
 
 /// What a static pod needs that doesn't run. `None` if it needs only a kubelet, or if a start can't help.
-pub(super) fn of_pod(context: &Context<'_>) -> Option<Change> {
+pub(crate) fn of_pod(context: &Context<'_>) -> Option<Change> {
     let trouble = context.seen.facts.kubernetes.etcd_state.trouble.as_ref()?;
     match (rewrite::mend(context, Component::Etcd), trouble) {
         (Ok(change), Trouble::Crashes(_)) => change.or_else(|| Some(start_pod(":"))),
@@ -65,8 +66,7 @@ pub(super) fn of_pod(context: &Context<'_>) -> Option<Change> {
         }
         // kubeadm would write another version of etcd.
         (Err(why), Trouble::Stopped | Trouble::Crashes(_)) if upgrade::has_wanted_kubeadm(context) => {
-            let write =
-                shell::file(include_str!("etcd_repair/write.sh"), &[("kb_manifest", &Component::Etcd.manifest())]);
+            let write = shell::file(include_str!("repair/write.sh"), &[("kb_manifest", &Component::Etcd.manifest())]);
             let write = [kubeadm::no_token(), kubeadm::config_file(context), write];
             let diff = vec![format!("~ {}: written again, because it isn't valid: {why}", Component::Etcd.manifest())];
             Some(Change { diff, ..start_pod(&write.join("\n")) })
@@ -76,8 +76,8 @@ pub(super) fn of_pod(context: &Context<'_>) -> Option<Change> {
 }
 
 fn start_pod(write: &str) -> Change {
-    let start = shell::file(include_str!("etcd_repair/start.sh"), &[("kb_fatal", &FATAL)]);
-    let script = etcd_guard::functions() + &shell::function("kb_write_manifest", write) + &start;
+    let start = shell::file(include_str!("repair/start.sh"), &[("kb_fatal", &FATAL)]);
+    let script = guard::functions() + &shell::function("kb_write_manifest", write) + &start;
     let ops = vec![op::node("etcd.restart", "start etcd again", script, START_S).stops_member()];
     Change { diff: vec!["~ etcd: start again".to_owned()], ops, ..Change::default() }
 }
@@ -89,7 +89,7 @@ fn of_service(context: &Context<'_>, trouble: &Trouble) -> Option<Change> {
         (_, Some(_)) => found.to_string(),
         (_, None) => etcd::unit(context.spec, context.node),
     };
-    let ops = vec![etcd_member::restart(context, &wanted)];
+    let ops = vec![member::restart(context, &wanted)];
     Some(Change { diff: diff::lines(&found, &wanted), ops, ..Change::default() })
 }
 
@@ -100,7 +100,7 @@ pub fn wake_api_server() -> Op {
 
 /// The same, with this many seconds before it's restarted.
 pub fn wake_api_server_after(seconds: u32) -> Op {
-    let wake = shell::file(include_str!("etcd_repair/wake.sh"), &[("kb_patience", &seconds)]);
+    let wake = shell::file(include_str!("repair/wake.sh"), &[("kb_patience", &seconds)]);
     let healthy = shell::function("kb_server_healthy", &health::well(Component::ApiServer));
     op::node("api-server.wake", "wait until the API server is ready", healthy + &wake, START_S)
 }

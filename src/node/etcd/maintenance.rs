@@ -1,6 +1,6 @@
 //! Maintenance of etcd's data on a control plane, through its own member on loopback.
 
-use super::etcd_guard;
+use super::guard;
 use crate::{
     model::{
         etcd::EtcdLayout,
@@ -25,14 +25,14 @@ pub fn defragment(is_full: bool) -> Op {
     );
     let script = EtcdLayout::credentials() + "\n" + &call;
     let op = op::node("etcd.defragment", "defragment etcd's data file", script, DEFRAGMENT_S);
-    if is_full { op.excused(Excuse::Repair) } else { etcd_guard::guarded(op) }
+    if is_full { op.excused(Excuse::Repair) } else { guard::guarded(op) }
 }
 
 /// Deletes all old revisions. The API server itself deletes those older than five minutes every five minutes, but it
 /// can't during a NOSPACE alarm.
 pub fn compact(etcd: EtcdLayout) -> Op {
-    let script =
-        credentials(etcd) + &shell::file(include_str!("etcd/compact.sh"), &[("kb_member", &EtcdLayout::local_url())]);
+    let script = credentials(etcd)
+        + &shell::file(include_str!("maintenance/compact.sh"), &[("kb_member", &EtcdLayout::local_url())]);
     op::node("etcd.compact", "delete old revisions", script, QUICK_S)
 }
 
@@ -42,13 +42,13 @@ pub fn disarm() -> Op {
 }
 
 /// After a restart with new settings, if etcd is full. It takes effect after the last member has got a higher quota.
-pub(super) fn make_room(context: &Context<'_>) -> Option<Op> {
+pub(crate) fn make_room(context: &Context<'_>) -> Option<Op> {
     let is_full = context.seen.facts.kubernetes.etcd.as_ref().is_some_and(|etcd| etcd.is_full());
     is_full.then(|| op::node("etcd.disarm", "clear the alarm if all members have room", disarming(false), QUICK_S))
 }
 
 fn disarming(must_fit: bool) -> String {
-    etcd_guard::functions() + &shell::file(include_str!("etcd/disarm.sh"), &[("kb_must_fit", &must_fit)])
+    guard::functions() + &shell::file(include_str!("maintenance/disarm.sh"), &[("kb_must_fit", &must_fit)])
 }
 
 #[cfg(test)]

@@ -1,7 +1,8 @@
 //! Converts an etcd member from kubeadm's static pod to a systemd service. It stays the same member, with the same
 //! name, addresses and data, so etcd's membership doesn't change.
 
-use super::{etcd_guard, etcd_member, etcd_membership, etcd_service, pki, static_pods::health};
+use super::{guard, member, membership, service};
+use crate::node::{pki, static_pods::health};
 use crate::{
     model::{
         etcd::EtcdLayout,
@@ -30,7 +31,7 @@ pub fn stage(context: &Context<'_>) -> Stage {
     let there = &context.seen.facts.kubernetes;
     match (there.etcd_taken, has_pod(context), there.etcd_service) {
         (false, true, false) => Stage::Pod,
-        (false, false, true) if etcd_member::stands(context) => Stage::Service,
+        (false, false, true) if member::stands(context) => Stage::Service,
         _ => Stage::Between,
     }
 }
@@ -67,7 +68,7 @@ pub fn install(context: &Context<'_>) -> Vec<Op> {
         EtcdLayout::SERVICE_FOLDER
     );
     let what = "delete the certificate of an earlier attempt";
-    vec![op::node("etcd.forget", what, script, op::QUICK_S), etcd_member::install(context)]
+    vec![op::node("etcd.forget", what, script, op::QUICK_S), member::install(context)]
 }
 
 /// Converts the member, from whatever state an earlier attempt left. With `lives`, all other members must be healthy
@@ -75,7 +76,7 @@ pub fn install(context: &Context<'_>) -> Vec<Op> {
 pub fn takeover(context: &Context<'_>, lives: bool) -> Op {
     let (pod, service) = (EtcdLayout::Stacked, EtcdLayout::Service);
     let takeover = shell::file(
-        include_str!("etcd_takeover/takeover.sh"),
+        include_str!("takeover/takeover.sh"),
         &[
             ("kb_pod_data", &pod.data_folder()),
             ("kb_manifest", &pod.manifest().unwrap_or_default()),
@@ -85,10 +86,10 @@ pub fn takeover(context: &Context<'_>, lives: bool) -> Op {
         ],
     );
     let script = [
-        etcd_membership::functions(context),
-        etcd_guard::functions(),
-        etcd_service::unit(context),
-        etcd_service::healthy(),
+        membership::functions(context),
+        guard::functions(),
+        service::unit(context),
+        service::healthy(),
         shell::function("kb_move_ca_key", &pki::moves_etcd_key(pod.ca_key(), service)),
         shell::function("kb_server_healthy", &health::well(Component::ApiServer)),
         takeover,

@@ -2,13 +2,13 @@
 //! for etcd. kubeadm creates that certificate like a control plane's other ones, although the CA's key isn't where
 //! kubeadm looks for it.
 
-use super::etcd_service;
+use super::service;
 use crate::{model::etcd::EtcdLayout, shell, step::Context};
 
 /// Shell code that creates the certificate and replaces an existing one.
 pub fn sign(context: &Context<'_>) -> String {
     shell::file(
-        include_str!("etcd_client/sign.sh"),
+        include_str!("client/sign.sh"),
         &[("kb_ca_key", &EtcdLayout::Service.ca_key()), ("kb_version", &context.spec.kubernetes().tag())],
     )
 }
@@ -16,6 +16,6 @@ pub fn sign(context: &Context<'_>) -> String {
 /// Shell code that runs before `kubeadm init` or `kubeadm join` on a control plane. It creates the API server's client
 /// certificate for etcd, and waits until the node's own member is healthy.
 pub fn before_kubeadm(context: &Context<'_>) -> String {
-    let prepare = shell::file(include_str!("etcd_client/prepare.sh"), &[]);
-    [shell::function("kb_sign", &sign(context)), etcd_service::healthy(), prepare, String::new()].join("\n")
+    let prepare = shell::file(include_str!("client/prepare.sh"), &[]);
+    [shell::function("kb_sign", &sign(context)), service::healthy(), prepare, String::new()].join("\n")
 }

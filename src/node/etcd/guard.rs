@@ -24,7 +24,7 @@ pub const HAS_QUORUM: &str =
 /// The shell functions of the guard, for either layout.
 pub fn functions() -> String {
     let guard = shell::file(
-        include_str!("etcd_guard/guard.sh"),
+        include_str!("guard/guard.sh"),
         &[("kb_own_member", &EtcdLayout::local_url()), ("kb_peer_port", &EtcdLayout::PEER_PORT)],
     );
     let credentials = shell::function("kb_find_credentials", &EtcdLayout::credentials());

@@ -1,6 +1,6 @@
 //! Makes a new etcd from the data of one member, after the majority is gone for good.
 
-use super::{etcd_alone, etcd_guard, etcd_member, etcd_service};
+use super::{alone, guard, member, service};
 use crate::{
     model::{
         etcd::EtcdLayout,
@@ -23,7 +23,7 @@ pub fn recover(context: &Context<'_>) -> Op {
         |node: &NodeSpec| format!("https://{}", std::net::SocketAddr::new(node.node_ip(), EtcdLayout::CLIENT_PORT));
     let others: Vec<String> = context.spec.members().filter(|node| node.name != context.node.name).map(url).collect();
     let recover = shell::file(
-        include_str!("etcd_recovery/recover.sh"),
+        include_str!("recovery/recover.sh"),
         &[
             ("kb_other_urls", &others.join(" ")),
             ("kb_layout", &context.spec.etcd),
@@ -32,10 +32,10 @@ pub fn recover(context: &Context<'_>) -> Op {
         ],
     );
     let script = [
-        etcd_guard::functions(),
-        etcd_service::variables(),
-        etcd_alone::functions(context),
-        shell::function("kb_from_snapshot", &etcd_alone::from_snapshot(context, WORK)),
+        guard::functions(),
+        service::variables(),
+        alone::functions(context),
+        shell::function("kb_from_snapshot", &alone::from_snapshot(context, WORK)),
         recover,
     ];
     op::node("etcd.recover", "start etcd with this member's data, without the others", script.concat(), RECOVER_S)
@@ -45,5 +45,5 @@ pub fn recover(context: &Context<'_>) -> Op {
 /// Joins a control plane's member to the context's leader, which is the recovered witness. API servers use only the member on
 /// their own machine.
 pub fn join(context: &Context<'_>) -> Op {
-    etcd_member::join_op(context).excused(Excuse::Repair)
+    member::join_op(context).excused(Excuse::Repair)
 }

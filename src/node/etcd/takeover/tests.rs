@@ -8,7 +8,7 @@ use crate::{
         op::{Late, Work},
         plan::{Change, Verdict},
     },
-    node::{etcd_conversion::is_under_way, etcd_takeover::*},
+    node::etcd::{conversion::is_under_way, takeover::*},
     step::testing::{World, in_no_time, programs, sh_with},
 };
 

@@ -45,7 +45,7 @@ pub fn functions(context: &Context<'_>) -> String {
     let (spec, node) = (context.spec, context.node);
     let leader = spec.node(context.leader).unwrap_or(node).node_ip();
     let text = shell::file(
-        include_str!("etcd_membership/functions.sh"),
+        include_str!("membership/functions.sh"),
         &[
             ("kb_url", &format!("https://{}", std::net::SocketAddr::new(leader, EtcdLayout::CLIENT_PORT))),
             ("kb_etcd_layout", &spec.etcd),

@@ -1,6 +1,6 @@
 //! Certificates of an etcd member that runs as a service: its own, and its copy of the CA certificate.
 
-use super::etcd_service::{RESTART_S, restart_text, variables};
+use super::service::{RESTART_S, restart_text, variables};
 use crate::{
     model::{
         etcd::EtcdLayout,
@@ -13,12 +13,12 @@ use crate::{
 
 /// Shell code that installs certificate and key, for below [`variables`].
 fn own() -> String {
-    shell::file(include_str!("etcd_certificate/own.sh"), &[])
+    shell::file(include_str!("certificate/own.sh"), &[])
 }
 
 /// Shell code that installs all files of [`Late::EtcdMember`], for below [`variables`].
 pub(super) fn bring() -> String {
-    [shell::file(include_str!("etcd_certificate/ca.sh"), &[]), own()].join("\n")
+    [shell::file(include_str!("certificate/ca.sh"), &[]), own()].join("\n")
 }
 
 /// Gives the member a new certificate and restarts it. `lives` means that the other members are running: then the

@@ -35,7 +35,7 @@
 //! | a component of the platform | `playbooks/platform/NAME/`, without any code |
 //! | a source of manifests | `platform/` |
 //! | an inventory key | `inventory/keys.rs`, then follow the compiler errors |
-//! | a Kubernetes version | `model/release.rs` |
+//! | a Kubernetes version | `model/kubernetes/release.rs` |
 //!
 //! The modules below are listed in rows. Each may import only modules of the rows above it, which `tests/it/imports.rs` checks.
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use ::kube::core::Status;
 
-use crate::model::name::NodeName;
+use crate::model::value::name::NodeName;
 
 /// A failed API call.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -9,10 +9,9 @@ use super::{BackupError, part, take::run};
 use crate::{
     facts::backups,
     model::{
-        backup::{Archive, Kept},
-        hex::hex,
-        name::NodeName,
-        observe::Read,
+        state::observe::Read,
+        storage::backup::{Archive, Kept},
+        value::{hex::hex, name::NodeName},
     },
     render::schedule,
     shell::quote,
@@ -118,7 +117,7 @@ pub async fn fetch(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::backup::{Failed, Good};
+    use crate::model::storage::backup::{Failed, Good};
 
     const NOW: i64 = 1_795_305_600;
 

@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 
 use super::{BackupError, Verified, read::read, take::run};
 use crate::{
-    model::backup::PartName,
+    model::storage::backup::PartName,
     node::restore::{INCOMING, room},
     shell::{self, print_bytes},
     transport::Effect,

@@ -13,10 +13,10 @@ use sha2::{Digest, Sha256};
 use super::{BackupError, record::Finder};
 use crate::{
     model::{
-        backup::{ArchiveName, MANIFEST, Manifest, Part, PartName, SCHEMA, SIGNATURE, SIGNER},
-        ca::CaDigest,
         format::Record,
-        hex::hex,
+        spec::ca::CaDigest,
+        storage::backup::{ArchiveName, MANIFEST, Manifest, Part, PartName, SCHEMA, SIGNATURE, SIGNER},
+        value::hex::hex,
     },
     pki::signer,
 };

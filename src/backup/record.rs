@@ -3,8 +3,8 @@
 use std::io::Read;
 
 use crate::model::{
-    backup::PartName,
     format::{self, Record},
+    storage::backup::PartName,
 };
 
 /// A control plane's files take less than a megabyte.

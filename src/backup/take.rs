@@ -11,14 +11,12 @@ use super::{
 };
 use crate::{
     model::{
-        backup::{AgeRecipient, MANIFEST, Machine, Manifest, Part, PartName, SCHEMA, SIGNATURE, SIGNER, Snapshot},
-        ca::CaDigest,
-        etcd::EtcdLayout,
-        hex::Hex,
-        image::ImageRepository,
-        name::ClusterName,
-        node::NodeSpec,
-        version::KubeVersion,
+        kubernetes::version::KubeVersion,
+        spec::{ca::CaDigest, etcd::EtcdLayout, node::NodeSpec},
+        storage::backup::{
+            AgeRecipient, MANIFEST, Machine, Manifest, Part, PartName, SCHEMA, SIGNATURE, SIGNER, Snapshot,
+        },
+        value::{hex::Hex, image::ImageRepository, name::ClusterName},
     },
     pki::signer,
     render::snapshot,
@@ -174,7 +172,7 @@ fn fetch(taken: &Taken<'_>, part: PartName, offset: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::node::Role;
+    use crate::model::spec::node::Role;
 
     #[test]
     fn scripts_are_valid_shell() {

@@ -11,8 +11,8 @@ use sha2::{Digest, Sha256};
 
 use super::write::Head;
 use crate::model::{
-    backup::{AgeRecipient, MANIFEST, Manifest, Part, PartName, SCHEMA, SIGNATURE, SIGNER, Snapshot},
-    hex::{Hex, sha256},
+    storage::backup::{AgeRecipient, MANIFEST, Manifest, Part, PartName, SCHEMA, SIGNATURE, SIGNER, Snapshot},
+    value::hex::{Hex, sha256},
 };
 
 /// Creates an age key in a file with this name.

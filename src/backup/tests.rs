@@ -16,15 +16,19 @@ use sha2::{Digest, Sha256};
 use super::{Taken, testing::encrypt, verify};
 use crate::{
     model::{
-        backup::Schedule,
-        ca::CaDigest,
-        encryption,
-        etcd::EtcdLayout,
-        hex::{Hex, sha256},
-        mode::Mode,
-        node::{NodeSpec, Role},
-        op::{Op, Work},
-        version::KubeVersion,
+        kubernetes::version::KubeVersion,
+        run::op::{Op, Work},
+        spec::{
+            ca::CaDigest,
+            encryption,
+            etcd::EtcdLayout,
+            node::{NodeSpec, Role},
+        },
+        storage::backup::Schedule,
+        value::{
+            hex::{Hex, sha256},
+            mode::Mode,
+        },
     },
     node::{restore, upgrade},
     render::schedule::{self, EXPECTED, FAILURES, FOLDER, GOOD, ORIGINS},

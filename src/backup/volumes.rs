@@ -6,9 +6,9 @@ use super::{BackupError, age, take::run};
 use crate::{
     facts::volumes as facts,
     model::{
-        name::NodeName,
-        observe::Read,
-        volume::{Results, Snapshots},
+        state::observe::Read,
+        storage::volume::{Results, Snapshots},
+        value::name::NodeName,
     },
     render::volumes::{FAILURES, GOOD, RESTIC_PATH, SAVED, SERVICE, STARTED, TIMER},
     shell,
@@ -72,7 +72,7 @@ pub async fn list(connection: &dyn Effect) -> Result<Snapshots, BackupError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::backup::Failed;
+    use crate::model::storage::backup::Failed;
 
     #[test]
     fn one_failed_node_is_enough_to_fail() {

@@ -8,8 +8,8 @@ use tempfile::NamedTempFile;
 
 use super::{BackupError, part};
 use crate::model::{
-    backup::{AgeRecipient, MANIFEST, Part, SIGNATURE, SIGNER},
-    hex::hex,
+    storage::backup::{AgeRecipient, MANIFEST, Part, SIGNATURE, SIGNER},
+    value::hex::hex,
 };
 
 /// The start of an archive: the signed manifest.
@@ -123,7 +123,7 @@ mod tests {
         super::{testing, verify},
         *,
     };
-    use crate::model::backup::PartName;
+    use crate::model::storage::backup::PartName;
 
     fn written(folder: &Path, to: &[AgeRecipient]) -> PathBuf {
         let contents = testing::contents(200_000);

@@ -12,7 +12,7 @@ use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
     gather::{self, Ask, Target},
-    model::observe::Observation,
+    model::state::observe::Observation,
     ui::{self, AuditOutcome},
 };
 

@@ -22,7 +22,7 @@ use crate::{
     api::StoredLedger,
     engine::{Failure, refuse_during_a_run},
     error::{Error, ExitStatus},
-    model::{hex::sha256, invalid::Invalid, timeout::Timeout},
+    model::value::{hex::sha256, invalid::Invalid, timeout::Timeout},
     plan::{
         self,
         capacity::autoscale::{Decision, decide},

@@ -7,7 +7,7 @@ use clap::Args;
 use super::{Machines, Output, hints, terminal::Terminal};
 use crate::{
     engine::{Approval, Mode, Session},
-    model::{hex::Hex, timeout::Timeout},
+    model::value::{hex::Hex, timeout::Timeout},
     shell,
 };
 

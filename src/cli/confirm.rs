@@ -10,7 +10,7 @@ use tokio::{signal, sync::oneshot};
 
 use crate::{
     error::{Error, ExitStatus},
-    model::cluster::ClusterSpec,
+    model::spec::cluster::ClusterSpec,
     ui::print,
 };
 

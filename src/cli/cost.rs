@@ -13,10 +13,9 @@ use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
     model::{
-        component::MONITORING,
-        load::{History, Usage},
-        server::Server,
-        words::first_of,
+        capacity::load::{History, Usage},
+        platform::{component::MONITORING, server::Server},
+        value::words::first_of,
     },
     plan::capacity::cost::cost,
     platform::servers::metrics,

@@ -3,10 +3,10 @@
 use clap::{Args, ValueEnum};
 
 use crate::model::{
-    cluster::ClusterSpec,
-    drain::{DrainPolicy, OnBlocked},
-    rolling::{MaxUnavailable, RollTerms},
-    timeout::Timeout,
+    kubernetes::drain::{DrainPolicy, OnBlocked},
+    spec::cluster::ClusterSpec,
+    state::rolling::{MaxUnavailable, RollTerms},
+    value::timeout::Timeout,
 };
 
 /// How to change a cluster node by node.

@@ -12,7 +12,7 @@ use super::{Output, control_planes::ControlPlanes};
 use crate::{
     engine::Failure,
     error::ExitStatus,
-    model::{believed, facts::EtcdMember, observe::facts},
+    model::state::{believed, facts::EtcdMember, observe::facts},
     ui::EtcdMemberRow,
 };
 

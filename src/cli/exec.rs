@@ -9,7 +9,7 @@ use super::{Format, Inventory, Output, prepare, reach};
 use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
-    model::{name::NodeName, node::NodeSpec},
+    model::{spec::node::NodeSpec, value::name::NodeName},
     shell,
     transport::{self, Limits, Script, TransportError},
     ui::{self, print},

@@ -5,7 +5,7 @@ use crate::{
     engine::Failure,
     error::ExitStatus,
     gather::{self, Ask, Target},
-    model::{node::NodeSpec, observe::Observation},
+    model::{spec::node::NodeSpec, state::observe::Observation},
     ui::{self, json::facts::Document},
 };
 

@@ -19,7 +19,7 @@ use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
     inventory::{self, Count, Draft},
-    model::cluster::ClusterSpec,
+    model::spec::cluster::ClusterSpec,
     shell,
     ui::print,
 };

@@ -21,7 +21,7 @@ use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
     input,
-    model::{secret::Secret, timeout::Timeout},
+    model::value::{secret::Secret, timeout::Timeout},
     pki, ui,
 };
 

@@ -7,7 +7,7 @@ use super::{Format, Output, control_planes::Access, inventory::InventoryOption, 
 use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
-    model::server::{LogRow, Server},
+    model::platform::server::{LogRow, Server},
     platform::servers::{HttpError, logs::Search},
     ui::{self, print},
 };

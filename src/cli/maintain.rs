@@ -9,7 +9,7 @@ use crate::{
         workflows::maintain::{Maintain, Task},
     },
     error::{Error, ExitStatus},
-    model::timeout::Timeout,
+    model::value::timeout::Timeout,
     shell,
 };
 

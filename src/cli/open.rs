@@ -17,7 +17,7 @@ use super::{Format, Output, control_planes::Access, inventory::InventoryOption, 
 use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
-    model::server::Server,
+    model::platform::server::Server,
     platform::servers::proxy,
 };
 

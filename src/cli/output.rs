@@ -8,7 +8,7 @@ use super::{Format, Global};
 use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
-    model::observe::Observation,
+    model::state::observe::Observation,
     ui::{self, Bytes, Paint, print},
 };
 

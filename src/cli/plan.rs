@@ -14,7 +14,7 @@ use super::{Format, Machines, Output, prepare};
 use crate::{
     engine::{Failure, workflows::up},
     error::{Error, ExitStatus},
-    model::{
+    model::run::{
         op::Work,
         plan::{Owner, Plan as Planned},
     },

@@ -13,11 +13,12 @@ use crate::{
     engine::{Desired, Failure, Means, Reach, Real},
     error::{Error, ExitStatus},
     model::{
-        access::SudoMode,
-        ca::CaFile,
-        cluster::{ClusterSpec, NodeSpec},
-        secret::Secret,
-        ssh::SshTarget,
+        connection::{access::SudoMode, ssh::SshTarget},
+        spec::{
+            ca::CaFile,
+            cluster::{ClusterSpec, NodeSpec},
+        },
+        value::secret::Secret,
     },
     platform::{components, manifests, programs::Installed},
     playbook::{self, LoadError, Playbook},

@@ -4,11 +4,12 @@ use std::{fmt::Display, path::PathBuf, sync::Arc};
 
 use crate::{
     model::{
-        access::{SshSettings, SudoMode},
-        name::Host,
-        node::NodeSpec,
-        secret::Secret,
-        ssh::{SshTarget, SshTimeouts, Sudo},
+        connection::{
+            access::{SshSettings, SudoMode},
+            ssh::{SshTarget, SshTimeouts, Sudo},
+        },
+        spec::node::NodeSpec,
+        value::{name::Host, secret::Secret},
     },
     transport::{Connector, ssh::SshConnector},
 };

@@ -6,7 +6,7 @@ use super::{Machines, Output, changing::Changing, prepare};
 use crate::{
     engine::{Failure, workflows::reset},
     error::ExitStatus,
-    model::{name::ClusterName, timeout::Timeout},
+    model::value::{name::ClusterName, timeout::Timeout},
 };
 
 /// Delete the cluster, and clean its machines

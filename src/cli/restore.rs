@@ -12,7 +12,7 @@ use crate::{
         workflows::restore::{self, Trust},
     },
     error::{Error, ExitStatus},
-    model::{
+    model::value::{
         name::{ClusterName, NodeName},
         timeout::Timeout,
     },

@@ -7,8 +7,8 @@ use crate::{
     api,
     error::{Error, ExitStatus},
     model::{
-        observe::Observation,
-        server::{Replica, Server},
+        platform::server::{Replica, Server},
+        state::observe::Observation,
     },
     platform::servers,
     transport::Tunnel,

@@ -17,7 +17,7 @@ use super::{Inventory, inventory::InventoryOption, prepare, reach, runs};
 use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
-    model::ssh::{Agent, SshTarget},
+    model::connection::ssh::{Agent, SshTarget},
     shell,
 };
 

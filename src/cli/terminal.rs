@@ -18,11 +18,13 @@ use crate::{
     error::{Error, ExitStatus},
     exec::Holder,
     model::{
-        cluster::ClusterSpec,
-        event::Stamped,
-        name::NodeName,
-        observe::Observation,
-        plan::{Notice, Owner, Plan, Verdict},
+        run::{
+            event::Stamped,
+            plan::{Notice, Owner, Plan, Verdict},
+        },
+        spec::cluster::ClusterSpec,
+        state::observe::Observation,
+        value::name::NodeName,
     },
     ui::{self, Bars, Detail, Row, Screen, Titles, print},
 };

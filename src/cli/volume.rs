@@ -10,7 +10,11 @@ use crate::{
     backup,
     engine::{Failure, workflows::volumes},
     error::{Error, ExitStatus},
-    model::{hex::Hex, name::NodeName, node::NodeSpec, volume::Claim},
+    model::{
+        spec::node::NodeSpec,
+        storage::volume::Claim,
+        value::{hex::Hex, name::NodeName},
+    },
     plan::volumes::Wanted,
     ui,
 };

@@ -4,13 +4,17 @@ use serde_json::{Value, json};
 
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        hex::sha256,
-        live::Live,
-        op::{ClusterOp, Op},
-        plan::Verdict,
-        subset::{Difference, differences},
-        version::KubeadmApi,
+        kubernetes::{
+            subset::{Difference, differences},
+            version::KubeadmApi,
+        },
+        run::{
+            op::{ClusterOp, Op},
+            plan::Verdict,
+        },
+        spec::cluster::ClusterSpec,
+        state::live::Live,
+        value::hex::sha256,
     },
     render::{self, extra_args, security::KUBELET_KEYS, static_pods::Component},
     step::op,
@@ -271,7 +275,7 @@ fn nanoseconds(text: &str) -> Option<u128> {
 mod tests {
     use super::*;
     use crate::{
-        model::cluster::SecurityProfile,
+        model::spec::cluster::SecurityProfile,
         step::testing::{World, change},
     };
 
@@ -288,7 +292,7 @@ mod tests {
     }
 
     fn verdict(world: &World) -> Verdict {
-        let crate::model::live::Cluster::Live(live) = &world.cluster else { panic!() };
+        let crate::model::state::live::Cluster::Live(live) = &world.cluster else { panic!() };
         judge(&world.spec, Some(live))
     }
 
@@ -311,7 +315,7 @@ mod tests {
                 "~ ConfigMap/kube-system/kube-proxy mode: found nothing, wanted nftables",
             ]
         );
-        let crate::model::op::Work::Cluster(ClusterOp::Apply { yaml, .. }) = &roll.ops[0].work else { panic!() };
+        let crate::model::run::op::Work::Cluster(ClusterOp::Apply { yaml, .. }) = &roll.ops[0].work else { panic!() };
         assert!(yaml.contains("clusterDNS") && yaml.contains("maxPods: 200"), "{yaml}");
         assert!(yaml.contains("kind: DaemonSet"), "kube-proxy reads its configuration only at startup");
     }
@@ -330,7 +334,7 @@ mod tests {
     fn unwanted_settings_are_removed() {
         for version in ["1.30.14", "1.31.13"] {
             let mut world = world();
-            world.spec.release = crate::model::release::Release::of(version.parse().unwrap()).unwrap();
+            world.spec.release = crate::model::kubernetes::release::Release::of(version.parse().unwrap()).unwrap();
             let spec = ClusterSpec { security: SecurityProfile::Cis, ..world.spec.clone() };
             world.live_mut().kubeadm_config = Some(render::kubeadm::cluster(&spec));
             world.live_mut().kubelet_config = Some(render::kubeadm::kubelet(&spec));
@@ -338,7 +342,9 @@ mod tests {
             let roll = change(verdict(&world));
             let removed = |name: &str| roll.diff.iter().any(|line| line.contains(name));
             assert!(removed("apiServer.extraArgs[audit-policy-file]") && removed("seccompDefault"), "{:?}", roll.diff);
-            let crate::model::op::Work::Cluster(ClusterOp::Apply { yaml, .. }) = &roll.ops[0].work else { panic!() };
+            let crate::model::run::op::Work::Cluster(ClusterOp::Apply { yaml, .. }) = &roll.ops[0].work else {
+                panic!()
+            };
             for gone in ["audit-policy-file", "profiling", "protectKernelDefaults"] {
                 assert!(!yaml.contains(gone), "{gone} in {yaml}");
             }
@@ -350,10 +356,10 @@ mod tests {
         let mut world = world();
         let old = ClusterSpec { security: SecurityProfile::None, ..world.spec.clone() };
         world.live_mut().kubeadm_config = Some(render::kubeadm::cluster(&old));
-        world.spec.release = crate::model::release::Release::of("1.31.13".parse().unwrap()).unwrap();
-        let crate::model::live::Cluster::Live(live) = &world.cluster else { panic!() };
+        world.spec.release = crate::model::kubernetes::release::Release::of("1.31.13".parse().unwrap()).unwrap();
+        let crate::model::state::live::Cluster::Live(live) = &world.cluster else { panic!() };
         let op = before_upgrade(&world.spec, live).unwrap();
-        let crate::model::op::Work::Cluster(ClusterOp::Apply { yaml, .. }) = &op.work else { panic!() };
+        let crate::model::run::op::Work::Cluster(ClusterOp::Apply { yaml, .. }) = &op.work else { panic!() };
         assert!(yaml.contains("v1beta3") && yaml.contains("audit-log-maxage: '30'"), "{yaml}");
     }
 
@@ -364,7 +370,7 @@ mod tests {
         config["featureGates"] = json!({"PublicKeysECDSA": true, "Theirs": true});
         assert!(matches!(verdict(&world), Verdict::Satisfied));
         let op = before_upgrade(&world.spec, world.cluster.live().unwrap()).unwrap();
-        let crate::model::op::Work::Cluster(ClusterOp::Apply { yaml, .. }) = &op.work else { panic!() };
+        let crate::model::run::op::Work::Cluster(ClusterOp::Apply { yaml, .. }) = &op.work else { panic!() };
         assert!(yaml.contains("Theirs") && !yaml.contains("ECDSA: true"), "{yaml}");
     }
 
@@ -378,14 +384,14 @@ mod tests {
     #[test]
     fn external_etcd_replaces_local_etcd() {
         let mut world = world();
-        world.spec.etcd = crate::model::etcd::EtcdLayout::Service;
-        let crate::model::live::Cluster::Live(live) = &world.cluster else { panic!() };
+        world.spec.etcd = crate::model::spec::etcd::EtcdLayout::Service;
+        let crate::model::state::live::Cluster::Live(live) = &world.cluster else { panic!() };
         let op = external_etcd(&world.spec, live).unwrap();
-        let crate::model::op::Work::Cluster(ClusterOp::Apply { yaml, .. }) = &op.work else { panic!() };
+        let crate::model::run::op::Work::Cluster(ClusterOp::Apply { yaml, .. }) = &op.work else { panic!() };
         assert!(yaml.contains("external:") && !yaml.contains("local:"), "{yaml}");
         let config = render::kubeadm::cluster(&world.spec);
         world.live_mut().kubeadm_config = Some(config);
-        let crate::model::live::Cluster::Live(live) = &world.cluster else { panic!() };
+        let crate::model::state::live::Cluster::Live(live) = &world.cluster else { panic!() };
         assert_eq!(external_etcd(&world.spec, live), None);
         assert!(matches!(verdict(&world), Verdict::Satisfied), "`up` has nothing left to change");
     }

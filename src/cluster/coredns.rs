@@ -6,12 +6,13 @@ use serde_json::{Value, json};
 
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        coredns::Resources,
-        live::{Live, ObjectRef},
-        op::{ClusterOp, Op},
-        plan::Verdict,
-        quantity::Quantity,
+        kubernetes::quantity::Quantity,
+        run::{
+            op::{ClusterOp, Op},
+            plan::Verdict,
+        },
+        spec::{cluster::ClusterSpec, coredns::Resources},
+        state::live::{Live, ObjectRef},
     },
     render::{
         self,
@@ -163,7 +164,7 @@ fn object(which: usize, key: &str, content: Value) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{model::live::Rollout, step::testing::World};
+    use crate::{model::state::live::Rollout, step::testing::World};
 
     /// Somebody has raised its memory limit.
     fn world(annotations: Value) -> World {

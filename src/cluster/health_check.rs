@@ -2,11 +2,12 @@
 
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        etcd::EtcdLayout,
-        live::Live,
-        op::{ClusterOp, Finding, Op},
-        plan::Verdict,
+        run::{
+            op::{ClusterOp, Finding, Op},
+            plan::Verdict,
+        },
+        spec::{cluster::ClusterSpec, etcd::EtcdLayout},
+        state::live::Live,
     },
     render::images,
     step::op,

@@ -8,12 +8,14 @@ use serde_json::Value;
 use super::{changed, network};
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        live::Live,
-        manifest::{LiveSets, Manifest, Phase, SetChange, State, UserSet},
-        op::{ClusterOp, Finding, Op},
-        plan::{Change, Notice, Verdict},
-        subset::Difference,
+        kubernetes::subset::Difference,
+        platform::manifest::{LiveSets, Manifest, Phase, SetChange, State, UserSet},
+        run::{
+            op::{ClusterOp, Finding, Op},
+            plan::{Change, Notice, Verdict},
+        },
+        spec::cluster::ClusterSpec,
+        state::live::Live,
     },
     render,
     step::op,
@@ -215,7 +217,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        model::{live::ObjectRef, manifest::Place, op::Work, subset::differences},
+        model::{kubernetes::subset::differences, platform::manifest::Place, run::op::Work, state::live::ObjectRef},
         step::testing,
     };
 
@@ -360,7 +362,7 @@ mod tests {
         live.sets.states.insert(network.objects[1].name.clone(), State::Rejected("no".into()));
         live.sets.left.insert("shop".into(), vec![ObjectRef::of(&object("ConfigMap", "c")).unwrap()]);
         let mut spec = testing::spec();
-        spec.network.kind = crate::model::cluster::NetworkKind::None;
+        spec.network.kind = crate::model::spec::cluster::NetworkKind::None;
         spec.sets = Some(vec![network.clone()]);
         let early = testing::change(judge_network(&spec, Some(&live)));
         assert_eq!(early.diff, ["shop:", "+ ConfigMap/shop/a"]);

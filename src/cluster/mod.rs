@@ -11,12 +11,14 @@ pub use coredns::{spread as spread_coredns, spread_op};
 pub use manifests::notices;
 
 use crate::model::{
-    cluster::ClusterSpec,
-    live::{Cluster, Live, ObjectRef},
-    op::ClusterOp,
-    plan::Verdict,
-    step::{Action, Step, StepKind},
-    subset::Difference,
+    kubernetes::subset::Difference,
+    run::{
+        op::ClusterOp,
+        plan::Verdict,
+        step::{Action, Step, StepKind},
+    },
+    spec::cluster::ClusterSpec,
+    state::live::{Cluster, Live, ObjectRef},
 };
 use crate::step::op;
 

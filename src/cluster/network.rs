@@ -6,10 +6,10 @@ use serde_json::Value;
 
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        live::{Live, ObjectRef},
-        manifest::{LiveSets, Manifest, Phase, Place, State, UserSet},
-        subset::differences,
+        kubernetes::subset::differences,
+        platform::manifest::{LiveSets, Manifest, Phase, Place, State, UserSet},
+        spec::cluster::ClusterSpec,
+        state::live::{Live, ObjectRef},
     },
     render::network::manifests,
 };

@@ -3,9 +3,11 @@
 use crate::{
     cluster::*,
     model::{
-        live::{PodSeen, Rollout},
-        op::{NodeTaint, Work},
-        step::{Only, StepId},
+        run::{
+            op::{NodeTaint, Work},
+            step::{Only, StepId},
+        },
+        state::live::{PodSeen, Rollout},
     },
     step::testing::{World, change},
 };

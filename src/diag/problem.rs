@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use serde::Serialize;
 
-use crate::model::mask;
+use crate::model::value::mask;
 
 /// A range of byte offsets in a text.
 pub type Span = Range<usize>;

@@ -3,7 +3,7 @@
 use annotate_snippets::{AnnotationKind, Group, Level, Origin, Renderer, Snippet};
 
 use super::problem::{Problem, Problems, Span, boundary, line_and_column};
-use crate::model::mask;
+use crate::model::value::mask;
 
 /// Longer lines aren't shown, in bytes.
 const LONG_LINE: usize = 400;

@@ -11,10 +11,10 @@ use crate::{
         ops::{Actions, Setup},
     },
     model::{
-        drain::{NodePod, NodeVolume},
-        name::NodeName,
-        rolling::Rolling,
-        volume::Claims,
+        kubernetes::drain::{NodePod, NodeVolume},
+        state::rolling::Rolling,
+        storage::volume::Claims,
+        value::name::NodeName,
     },
 };
 

@@ -11,7 +11,10 @@ use crate::{
     error::{Error, ExitStatus},
     input,
     inventory::{self, Count, Draft},
-    model::{ca::CaDigest, name::NodeName, secret::Secret},
+    model::{
+        spec::ca::CaDigest,
+        value::{name::NodeName, secret::Secret},
+    },
     pki, shell,
 };
 

@@ -3,7 +3,7 @@
 use super::run::Report;
 use crate::{
     error::{Error, ExitStatus},
-    model::{
+    model::run::{
         event::Outcome,
         op::{ClusterOp, Work},
         plan::{Owner, Plan, Verdict},
@@ -118,17 +118,19 @@ mod tests {
     use crate::{
         engine::run::ChainReport,
         model::{
-            drain::DrainPolicy,
-            event::Failure,
-            op::Op,
-            plan::{Chain, Change, Item},
-            step::StepId,
+            kubernetes::drain::DrainPolicy,
+            run::{
+                event::Failure,
+                op::Op,
+                plan::{Chain, Change, Item},
+                step::StepId,
+            },
         },
     };
 
     #[test]
     fn leftovers_are_reported() {
-        let node: crate::model::name::NodeName = "cp1".parse().unwrap();
+        let node: crate::model::value::name::NodeName = "cp1".parse().unwrap();
         let owner = Owner::Node(node.clone());
         let item = |step: &str, works: Vec<ClusterOp>| {
             let op = |work| Op::new("x", "", Work::Cluster(work), 1);

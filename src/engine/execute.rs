@@ -16,12 +16,13 @@ use crate::{
     error::Error,
     exec::{Holder, Link, Locks, wait_for_batches},
     model::{
-        event::Event,
-        live::Cluster,
-        name::NodeName,
-        observe::Observation,
-        op::{Op, Work},
-        plan::{Owner, Plan},
+        run::{
+            event::Event,
+            op::{Op, Work},
+            plan::{Owner, Plan},
+        },
+        state::{live::Cluster, observe::Observation},
+        value::name::NodeName,
     },
     plan, render,
 };

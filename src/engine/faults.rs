@@ -2,9 +2,11 @@
 
 use super::{Desired, Survey};
 use crate::model::{
-    faults::REPAIR_WEBHOOK,
-    op::{ClusterOp, Work},
-    plan::{Notice, Plan},
+    run::{
+        op::{ClusterOp, Work},
+        plan::{Notice, Plan},
+    },
+    state::faults::REPAIR_WEBHOOK,
 };
 
 /// Adds the warnings. A dead webhook is no refusal here: this run may be what brings it back.

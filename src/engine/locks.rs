@@ -13,13 +13,14 @@ use crate::{
     error::Error,
     exec::{Holder, LockError, Locks, NodeLock},
     model::{
-        believed,
-        cluster::ClusterSpec,
-        live::Cluster,
-        name::NodeName,
-        node::NodeSpec,
-        observe::{Observation, facts},
-        plan::{Owner, Plan},
+        run::plan::{Owner, Plan},
+        spec::{cluster::ClusterSpec, node::NodeSpec},
+        state::{
+            believed,
+            live::Cluster,
+            observe::{Observation, facts},
+        },
+        value::name::NodeName,
     },
     transport::Effect,
 };
@@ -214,12 +215,14 @@ fn voters(spec: &ClusterSpec, cluster: &Cluster, observations: &BTreeMap<NodeNam
 mod tests {
     use super::*;
     use crate::model::{
-        facts::{Etcd, EtcdMember},
-        live::{Live, LiveNode},
-        name::ClusterName,
-        node::{NodeSpec, Role},
-        observe::Seen,
-        release::Release,
+        kubernetes::release::Release,
+        spec::node::{NodeSpec, Role},
+        state::{
+            facts::{Etcd, EtcdMember},
+            live::{Live, LiveNode},
+            observe::Seen,
+        },
+        value::name::ClusterName,
     };
 
     fn says(members: &[&str]) -> Observation {

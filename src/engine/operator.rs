@@ -11,10 +11,12 @@ use crate::{
     error::Error,
     exec::Holder,
     model::{
-        cluster::ClusterSpec,
-        event::Stamped,
-        name::NodeName,
-        plan::{Notice, Plan},
+        run::{
+            event::Stamped,
+            plan::{Notice, Plan},
+        },
+        spec::cluster::ClusterSpec,
+        value::name::NodeName,
     },
 };
 

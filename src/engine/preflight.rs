@@ -7,7 +7,7 @@ use futures::future::join_all;
 use super::{Connections, Desired, Keep, run::probe};
 use crate::{
     exec::Link,
-    model::{
+    model::run::{
         plan::{Chain, Item, Notice, Owner, Plan, Refusal, Verdict},
         step::{Action, StepKind},
     },

@@ -45,7 +45,7 @@ pub enum Approval {
 
 impl Session<'_> {
     /// Makes one run, with its own locks and its own journal: observe, plan, lock, observe again, confirm, run, and observe
-    /// once more. If its plan [isn't whole](crate::model::plan::Extent), another one follows.
+    /// once more. If its plan [isn't whole](crate::model::run::plan::Extent), another one follows.
     ///
     /// # Errors
     /// What prevents the change, or what failed.

@@ -32,21 +32,24 @@ use crate::{
     error::{Error, ExitStatus},
     exec::{Holder, NOT_LOCKED},
     model::{
-        cluster::ClusterSpec,
-        drain::{NodePod, NodeVolume},
-        event::{Event, Outcome, Stamped},
-        facts::{Etcd, EtcdMember},
+        connection::ssh::SshTarget,
         format::Record,
-        live::Cluster,
-        manifest::SetChange,
-        name::NodeName,
-        node::NodeSpec,
-        observe::{Observation, Seen},
-        op::{ClusterOp, Op, Work},
-        plan::{Chain, Change as Changes, Gate, Item, Notice, Owner, Plan, Refusal, Verdict},
-        rolling::Rolling,
-        ssh::SshTarget,
-        step::StepId,
+        kubernetes::drain::{NodePod, NodeVolume},
+        platform::manifest::SetChange,
+        run::{
+            event::{Event, Outcome, Stamped},
+            op::{ClusterOp, Op, Work},
+            plan::{Chain, Change as Changes, Gate, Item, Notice, Owner, Plan, Refusal, Verdict},
+            step::StepId,
+        },
+        spec::{cluster::ClusterSpec, node::NodeSpec},
+        state::{
+            facts::{Etcd, EtcdMember},
+            live::Cluster,
+            observe::{Observation, Seen},
+            rolling::Rolling,
+        },
+        value::name::NodeName,
     },
     playbook,
     step::testing,
@@ -163,7 +166,7 @@ impl Backend for States {
         Real.volumes(desired, survey, node)
     }
 
-    fn claims<'a>(&'a self, _: &'a Desired, _: &'a Survey) -> Asking<'a, crate::model::volume::Claims> {
+    fn claims<'a>(&'a self, _: &'a Desired, _: &'a Survey) -> Asking<'a, crate::model::storage::volume::Claims> {
         async { Ok(BTreeMap::new()) }.boxed_local()
     }
 

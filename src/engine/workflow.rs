@@ -1,7 +1,7 @@
 //! What differs between the commands that change a cluster.
 
 use super::{Change, Failure, Quorum, Survey};
-use crate::model::{name::NodeName, plan::Plan};
+use crate::model::{run::plan::Plan, value::name::NodeName};
 
 /// One run of a command: how it plans, and what it does before and after the changes. The engine does the rest, see
 /// [`Session::run`](super::Session::run).

@@ -6,7 +6,7 @@ use super::{
     link::Link,
 };
 use crate::{
-    model::op::{Op, Work},
+    model::run::op::{Op, Work},
     transport::{Effect, FollowEvent, Script, TransportError},
 };
 

@@ -4,7 +4,7 @@ use sha2::{Digest, Sha256};
 
 use super::{RUN_DIR, UNIT_PREFIX};
 use crate::{
-    model::{hex::hex, secret::Secret},
+    model::value::{hex::hex, secret::Secret},
     shell::{self, function, print_bytes, quote, wrap},
 };
 

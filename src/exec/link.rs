@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use tokio::{sync::Mutex, time::Instant};
 
 use crate::{
-    model::ssh::SshTarget,
+    model::connection::ssh::SshTarget,
     transport::{Connector, Effect, TransportError},
 };
 

@@ -6,7 +6,7 @@ use futures::future::join_all;
 use tokio::sync::Mutex;
 
 use super::{Link, LockError, NodeLock};
-use crate::model::name::NodeName;
+use crate::model::value::name::NodeName;
 
 /// The locks of one run. Dropping it releases them.
 #[derive(Default)]

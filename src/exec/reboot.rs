@@ -29,7 +29,7 @@ pub enum RebootError {
     NotBack(String),
 }
 
-/// Runs the script of a [`Work::Reboot`](crate::model::op::Work::Reboot), and waits for at most `limit` if it starts a
+/// Runs the script of a [`Work::Reboot`](crate::model::run::op::Work::Reboot), and waits for at most `limit` if it starts a
 /// reboot. Returns whether it did.
 ///
 /// # Errors

@@ -5,9 +5,9 @@
 use super::error::FactError;
 use crate::{
     model::{
-        backup::{Archive, ArchiveName, Failed, Good, Kept},
-        name::ClusterName,
-        observe::{CommandSeen, Read, Seen},
+        state::observe::{CommandSeen, Read, Seen},
+        storage::backup::{Archive, ArchiveName, Failed, Good, Kept},
+        value::name::ClusterName,
     },
     shell,
 };

@@ -1,6 +1,6 @@
 //! Which boot a machine is in, and whether it needs another one.
 
-use crate::model::observe::{Read, Seen};
+use crate::model::state::observe::{Read, Seen};
 
 /// The file with a random id, which changes with every boot.
 pub const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{error::FactError, section::Section};
-use crate::model::{facts::Clock, observe::UnitSeen};
+use crate::model::state::{facts::Clock, observe::UnitSeen};
 
 /// The section's name.
 pub const NAME: &str = "clock";

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{error::FactError, section::Sections};
-use crate::model::observe::CommandSeen;
+use crate::model::state::observe::CommandSeen;
 use crate::shell;
 
 /// Runs each script in its own subshell with `eval`, so that syntax errors, `exit` and functions don't affect the others.

@@ -8,8 +8,8 @@ use serde::Deserialize;
 use super::section::Section;
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        facts::{Etcd, EtcdMember},
+        spec::etcd::EtcdLayout,
+        state::facts::{Etcd, EtcdMember},
     },
     shell,
 };

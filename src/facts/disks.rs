@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{error::FactError, section::Section};
-use crate::model::{etcd::EtcdLayout, facts::Disk};
+use crate::model::{spec::etcd::EtcdLayout, state::facts::Disk};
 use crate::shell;
 
 /// The section's name.

@@ -3,8 +3,8 @@
 use super::{error::FactError, section::Section};
 use crate::{
     model::{
-        encryption::{FLAG, PATH, PENDING},
-        facts::{Encryption, EncryptionFile},
+        spec::encryption::{FLAG, PATH, PENDING},
+        state::facts::{Encryption, EncryptionFile},
     },
     shell,
 };

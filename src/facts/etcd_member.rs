@@ -5,8 +5,8 @@ use serde_json::Value;
 use super::section::Section;
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        trouble::{MemberState, Trouble},
+        spec::etcd::EtcdLayout,
+        state::trouble::{MemberState, Trouble},
     },
     shell,
 };

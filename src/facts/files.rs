@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::{error::FactError, section::Sections};
-use crate::model::hex::sha256;
-use crate::model::observe::{ContentRead, FileSeen};
+use crate::model::state::observe::{ContentRead, FileSeen};
+use crate::model::value::hex::sha256;
 use crate::shell;
 
 /// The section with metadata.

@@ -1,7 +1,7 @@
 //! What may drop packets from other machines.
 
 use super::{error::FactError, section::Section, texts::Texts};
-use crate::{model::facts::Firewall, shell};
+use crate::{model::state::facts::Firewall, shell};
 
 /// The section's name.
 pub const NAME: &str = "firewall";

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{error::FactError, texts::Texts};
-use crate::model::facts::Hardware;
+use crate::model::state::facts::Hardware;
 
 const ONLINE: &str = "/sys/devices/system/cpu/online";
 const STATUS: &str = "/proc/self/status";

@@ -1,7 +1,7 @@
 //! Identifiers that must be unique among nodes.
 
 use super::{error::FactError, texts::Texts};
-use crate::model::facts::Identity;
+use crate::model::state::facts::Identity;
 
 const PRODUCT_UUID: &str = "/sys/class/dmi/id/product_uuid";
 

@@ -6,9 +6,9 @@ use super::{
     texts::Texts,
 };
 use crate::model::{
-    etcd::EtcdLayout,
-    facts::{ClusterIdentity, Kubernetes},
     format,
+    spec::etcd::EtcdLayout,
+    state::facts::{ClusterIdentity, Kubernetes},
 };
 
 const IDENTITY: &str = "/var/lib/kbootstrap/cluster.toml";

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 
 use super::{error::FactError, section::Section};
-use crate::model::facts::Link;
+use crate::model::state::facts::Link;
 
 /// The section's name.
 pub const NAME: &str = "links";

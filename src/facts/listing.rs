@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{error::FactError, section::Section};
-use crate::model::etcd::EtcdLayout;
+use crate::model::spec::etcd::EtcdLayout;
 
 /// The section's name.
 pub const NAME: &str = "listing";

@@ -1,7 +1,7 @@
 //! The operating system.
 
 use super::{error::FactError, section::Section, texts::Texts};
-use crate::{model::facts::Os, shell};
+use crate::{model::state::facts::Os, shell};
 
 /// The section's name.
 pub const NAME: &str = "os";

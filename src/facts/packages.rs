@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{error::FactError, section::Section};
-use crate::model::observe::PackageSeen;
+use crate::model::state::observe::PackageSeen;
 use crate::shell;
 
 /// The section's name.

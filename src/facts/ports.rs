@@ -1,7 +1,7 @@
 //! TCP ports in use.
 
 use super::{error::FactError, section::Section};
-use crate::model::facts::ListeningPort;
+use crate::model::state::facts::ListeningPort;
 
 /// The section's name.
 pub const NAME: &str = "ports";

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{error::FactError, section::Section, texts::Texts};
-use crate::model::{facts::Runs, observe::UnitSeen};
+use crate::model::state::{facts::Runs, observe::UnitSeen};
 
 /// Batches are units named `kbootstrap-batch-*.service`.
 pub const BATCH_PREFIX: &str = "kbootstrap-batch-";

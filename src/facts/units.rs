@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{clock, error::FactError, runs::BATCH_PREFIX, section::Section};
-use crate::model::observe::UnitSeen;
+use crate::model::state::observe::UnitSeen;
 use crate::shell;
 
 /// The section's name.

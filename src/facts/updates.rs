@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, fmt};
 
 use crate::{
-    model::observe::{Read, Seen},
+    model::state::observe::{Read, Seen},
     shell,
 };
 

@@ -8,10 +8,12 @@ use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 use super::{backups::LATEST, error::FactError};
 use crate::{
     model::{
-        backup::Failed,
-        observe::{Read, Seen},
-        quantity::Quantity,
-        volume::{Claim, Results, Snapshot, Snapshots, Terms},
+        kubernetes::quantity::Quantity,
+        state::observe::{Read, Seen},
+        storage::{
+            backup::Failed,
+            volume::{Claim, Results, Snapshot, Snapshots, Terms},
+        },
     },
     shell,
 };

@@ -21,9 +21,11 @@ use crate::{
         units,
     },
     model::{
-        facts::{Facts, Kubernetes},
-        observe::{Seen, SeenSecrets},
-        secret::Secret,
+        state::{
+            facts::{Facts, Kubernetes},
+            observe::{Seen, SeenSecrets},
+        },
+        value::secret::Secret,
     },
 };
 
@@ -106,7 +108,7 @@ mod tests {
     use super::*;
     use crate::{
         gather::script,
-        model::observe::{CommandSeen, ContentRead, FileSeen, Read},
+        model::state::observe::{CommandSeen, ContentRead, FileSeen, Read},
     };
 
     const NONCE: &str = "0123456789abcdef0123456789abcdef";

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use crate::{facts::files, model::observe::Read};
+use crate::{facts::files, model::state::observe::Read};
 
 /// Reads of one node, grouped by the program that answers them. Duplicates are read once. If two reads of a file differ, the
 /// one that includes more wins.

@@ -11,7 +11,7 @@ use zeroize::Zeroizing;
 use super::{answer, ask::Ask, script};
 use crate::{
     facts::error::FactError,
-    model::observe::{Observation, SeenSecrets},
+    model::state::observe::{Observation, SeenSecrets},
     transport::{Limits, Observe, Output, Remedy, Script, TransportError},
 };
 

@@ -10,9 +10,9 @@ use super::{
 };
 use crate::{
     model::{
-        name::NodeName,
-        observe::{Observation, SeenSecrets},
-        ssh::SshTarget,
+        connection::ssh::SshTarget,
+        state::observe::{Observation, SeenSecrets},
+        value::name::NodeName,
     },
     transport::{Connector, Effect, Remedy},
 };

@@ -7,23 +7,23 @@ use std::path::PathBuf;
 use self::ssh::Logins;
 use super::{credentials, raw};
 use crate::diag::toml::{At, Document};
-use crate::model::authorization::AuthorizationSpec;
-use crate::model::backup::Schedule;
-use crate::model::ca::CaFile;
-use crate::model::cluster::{
+use crate::model::platform::manifest::Entry;
+use crate::model::spec::authorization::AuthorizationSpec;
+use crate::model::spec::ca::CaFile;
+use crate::model::spec::cluster::{
     API_SERVER_PORT, BackupSpec, ClusterSpec, Endpoint, EndpointKind, FirewallSpec, NetworkSpec, NodeSpec, Overrides,
     RepositorySpec, RuntimeSpec, TimeSpec,
 };
-use crate::model::etcd::EtcdLayout;
-use crate::model::hex::sha256;
-use crate::model::manifest::Entry;
-use crate::model::mirror::ImagesSpec;
-use crate::model::net::Families;
-use crate::model::oidc::{ClaimMapping, NamePrefix, OidcSpec, TokenText};
-use crate::model::package::KeyFile;
-use crate::model::proxy::ProxySpec;
-use crate::model::s3::{S3Spec, S3Word};
-use crate::model::volume::{KeyFiles, VolumeBackups};
+use crate::model::spec::etcd::EtcdLayout;
+use crate::model::spec::mirror::ImagesSpec;
+use crate::model::spec::oidc::{ClaimMapping, NamePrefix, OidcSpec, TokenText};
+use crate::model::spec::proxy::ProxySpec;
+use crate::model::storage::backup::Schedule;
+use crate::model::storage::s3::{S3Spec, S3Word};
+use crate::model::storage::volume::{KeyFiles, VolumeBackups};
+use crate::model::value::hex::sha256;
+use crate::model::value::net::Families;
+use crate::model::value::package::KeyFile;
 
 /// Builds the cluster from an inventory without errors; `None` if a required value is missing. What `~/.ssh/config` says may
 /// add problems to the document.

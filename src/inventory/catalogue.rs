@@ -12,10 +12,10 @@ use serde_json::Value as Json;
 use super::Places;
 use super::keys::{Class, Key};
 use crate::diag::toml::{At, Table, Value};
-use crate::model::component::{Component, Download, Support, files};
-use crate::model::image::ImageRef;
-use crate::model::invalid::Invalid;
-use crate::model::name::{Namespace, SetName};
+use crate::model::platform::component::{Component, Download, Support, files};
+use crate::model::value::image::ImageRef;
+use crate::model::value::invalid::Invalid;
+use crate::model::value::name::{Namespace, SetName};
 use setting::Setting;
 
 /// A component in the catalogue: its `component.toml`.

@@ -12,7 +12,10 @@ use x509_parser::pem::Pem;
 
 use crate::error::{Error, ExitStatus};
 use crate::input;
-use crate::model::{hex::sha256, secret::Secret, volume::KeyFiles};
+use crate::model::{
+    storage::volume::KeyFiles,
+    value::{hex::sha256, secret::Secret},
+};
 
 /// The key in the form that nodes use: key id and secret, one per line.
 ///

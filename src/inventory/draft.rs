@@ -9,12 +9,12 @@ use std::path::{Path, PathBuf};
 use super::{Count, NewNode, Places, Refusal, edit, file, parse_counting};
 use crate::error::{Error, ExitStatus};
 use crate::input::{self, Form};
-use crate::model::backup::Schedule;
-use crate::model::ca::CaDigest;
-use crate::model::cluster::ClusterSpec;
-use crate::model::name::{Host, NodeName};
-use crate::model::net::Families;
-use crate::model::version::KubeVersion;
+use crate::model::kubernetes::version::KubeVersion;
+use crate::model::spec::ca::CaDigest;
+use crate::model::spec::cluster::ClusterSpec;
+use crate::model::storage::backup::Schedule;
+use crate::model::value::name::{Host, NodeName};
+use crate::model::value::net::Families;
 
 /// The text of an inventory: as it was read, and with the changes.
 #[derive(Clone, Debug)]

@@ -4,16 +4,16 @@ use std::net::IpAddr;
 
 use toml_edit::{Array, ArrayOfTables, DocumentMut, InlineTable, Item, Table, TableLike, Value};
 
-use crate::model::backup::Schedule;
-use crate::model::ca::CaDigest;
-use crate::model::etcd::EtcdLayout;
-use crate::model::host_key::HostKey;
-use crate::model::label::LabelValue;
-use crate::model::name::{Host, NodeName};
-use crate::model::net::Families;
-use crate::model::node::Role;
-use crate::model::pool::PoolName;
-use crate::model::version::KubeVersion;
+use crate::model::capacity::pool::PoolName;
+use crate::model::connection::host_key::HostKey;
+use crate::model::kubernetes::version::KubeVersion;
+use crate::model::spec::ca::CaDigest;
+use crate::model::spec::etcd::EtcdLayout;
+use crate::model::spec::label::LabelValue;
+use crate::model::spec::node::Role;
+use crate::model::storage::backup::Schedule;
+use crate::model::value::name::{Host, NodeName};
+use crate::model::value::net::Families;
 
 /// A node to add to an inventory.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -326,7 +326,7 @@ fn push(array: &mut Array, table: InlineTable) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::hex::Hex;
+    use crate::model::value::hex::Hex;
 
     const TABLES: &str = "# mine\n[cluster]\nname = \"lab\" # fixed\n\n[[node]]\nname = \"cp1\"\naddress = \"10.0.0.1\" # rack 1\nrole = \"control-plane\"\n\n\
         # --- workers ---\n\n# the old one\n[[node]]\nname = \"w1\"\naddress = \"10.0.0.2\"\nrole = \"worker\"\n\n[[node]]\nname = \"w2\"\naddress = \"10.0.0.3\"\nrole = \"worker\"\n\n[time]\nmanage = true\n";

@@ -14,7 +14,7 @@ use self::value::{Mapping, Value};
 use super::new::{Login, NewInventory};
 use super::ssh_config::{Proxy, port};
 use crate::diag::Problem;
-use crate::model::{invalid::Invalid, mask, name::Host};
+use crate::model::value::{invalid::Invalid, mask, name::Host};
 use crate::shell;
 
 /// With these tools, a control plane can also be a normal node.

@@ -30,8 +30,8 @@ pub use version::{pin_version, set_version};
 use crate::diag::toml::Document;
 use crate::diag::{Problem, Problems};
 use crate::error::Error;
-use crate::model::cluster::ClusterSpec;
-use crate::model::mask;
+use crate::model::spec::cluster::ClusterSpec;
+use crate::model::value::mask;
 
 /// Why an inventory can't be used.
 #[derive(Debug)]

@@ -3,7 +3,7 @@
 use indexmap::IndexSet;
 use toml_edit::{InlineTable, Value};
 
-use crate::model::version::KubeVersion;
+use crate::model::kubernetes::version::KubeVersion;
 
 /// The content of a new inventory. Values aren't checked here: reading the file reports all problems at once, with their lines.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

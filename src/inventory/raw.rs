@@ -11,34 +11,34 @@ use serde_json::{Map, Value};
 use super::ssh_config::SshConfig;
 use crate::diag::Span;
 use crate::diag::toml::At;
-use crate::model::access::{SudoMode, UserName};
-use crate::model::authorization::{OnFailure, WebhookUrl};
-use crate::model::backup::{AgeRecipient, Calendar};
-use crate::model::ca::CaDigest;
-use crate::model::cluster::{EndpointKind, Mtu, NetworkKind, Role, RuntimeKind, SecurityProfile};
-use crate::model::component::Component;
-use crate::model::coredns::CorednsSpec;
-use crate::model::drain::DrainPolicy;
-use crate::model::encryption::EncryptionProvider;
-use crate::model::etcd::EtcdLayout;
-use crate::model::host_key::HostKey;
-use crate::model::image::{ImageRepository, ImageTag};
-use crate::model::jump::JumpHost;
-use crate::model::label::{LabelKey, LabelValue, Taint};
-use crate::model::manifest::{Phase, Source};
-use crate::model::mirror::{Mirror, RegistryName};
-use crate::model::name::{ClusterName, DnsName, Host, Namespace, NodeName, SetName};
-use crate::model::net::Cidr;
-use crate::model::oidc::{Issuer, NamePrefix, TokenText};
-use crate::model::package::{BaseUrl, KeyFingerprint, KeyUrl, PackageName, PackageVersion};
-use crate::model::pool::{self, PoolName};
-use crate::model::price::Price;
-use crate::model::proxy::{NoProxy, ProxyUrl};
-use crate::model::release::Release;
-use crate::model::s3::{S3Endpoint, S3Prefix, S3Word};
-use crate::model::timeout::Timeout;
-use crate::model::volume::Exception;
-use crate::model::wait::Wait;
+use crate::model::capacity::pool::{self, PoolName};
+use crate::model::capacity::price::Price;
+use crate::model::connection::access::{SudoMode, UserName};
+use crate::model::connection::host_key::HostKey;
+use crate::model::connection::jump::JumpHost;
+use crate::model::kubernetes::drain::DrainPolicy;
+use crate::model::kubernetes::release::Release;
+use crate::model::platform::component::Component;
+use crate::model::platform::manifest::{Phase, Source};
+use crate::model::spec::authorization::{OnFailure, WebhookUrl};
+use crate::model::spec::ca::CaDigest;
+use crate::model::spec::cluster::{EndpointKind, Mtu, NetworkKind, Role, RuntimeKind, SecurityProfile};
+use crate::model::spec::coredns::CorednsSpec;
+use crate::model::spec::encryption::EncryptionProvider;
+use crate::model::spec::etcd::EtcdLayout;
+use crate::model::spec::label::{LabelKey, LabelValue, Taint};
+use crate::model::spec::mirror::{Mirror, RegistryName};
+use crate::model::spec::oidc::{Issuer, NamePrefix, TokenText};
+use crate::model::spec::proxy::{NoProxy, ProxyUrl};
+use crate::model::spec::wait::Wait;
+use crate::model::storage::backup::{AgeRecipient, Calendar};
+use crate::model::storage::s3::{S3Endpoint, S3Prefix, S3Word};
+use crate::model::storage::volume::Exception;
+use crate::model::value::image::{ImageRepository, ImageTag};
+use crate::model::value::name::{ClusterName, DnsName, Host, Namespace, NodeName, SetName};
+use crate::model::value::net::Cidr;
+use crate::model::value::package::{BaseUrl, KeyFingerprint, KeyUrl, PackageName, PackageVersion};
+use crate::model::value::timeout::Timeout;
 
 /// A whole inventory.
 #[derive(Debug, Default)]
@@ -162,7 +162,7 @@ pub struct Runtime {
     pub kind: Option<At<RuntimeKind>>,
     pub package: Option<At<PackageName>>,
     pub version: Option<At<PackageVersion>>,
-    pub cri_dockerd: Option<At<crate::model::runtime::CriDockerd>>,
+    pub cri_dockerd: Option<At<crate::model::spec::runtime::CriDockerd>>,
 }
 
 /// `[network]`

@@ -18,7 +18,7 @@ use super::raw::Inventory;
 use super::ssh_config::SshConfig;
 use crate::diag::Problem;
 use crate::diag::toml::{Document, Table};
-use crate::model::cluster::SERVICE_CIDR;
+use crate::model::spec::cluster::SERVICE_CIDR;
 
 /// Reads all keys.
 pub fn inventory(document: &Document<'_>, places: &Places) -> Inventory {

@@ -15,11 +15,11 @@ use indexmap::IndexSet;
 pub use self::arguments::{Arguments, Hop, Proxy, port};
 use self::read::{Condition, Item, Line, Reader, Section, Sections, Setting};
 pub use self::words::{Rules, keyword, words};
-use crate::model::access::{HostKeyAlias, UserName};
-use crate::model::invalid::Invalid;
-use crate::model::name::Host;
-use crate::model::pattern::{self, Case};
-use crate::model::ssh::Agent;
+use crate::model::connection::access::{HostKeyAlias, UserName};
+use crate::model::connection::pattern::{self, Case};
+use crate::model::connection::ssh::Agent;
+use crate::model::value::invalid::Invalid;
+use crate::model::value::name::Host;
 
 /// A value, or why it can't be used. That matters only if the inventory has no value of its own.
 type Value<T> = Option<Result<T, Invalid>>;

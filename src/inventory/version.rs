@@ -7,7 +7,7 @@ use toml_edit::DocumentMut;
 use super::Draft;
 use crate::error::{Error, ExitStatus};
 use crate::input;
-use crate::model::version::KubeVersion;
+use crate::model::kubernetes::version::KubeVersion;
 
 /// Writes the version into the inventory. Returns whether anything had to be written.
 ///

@@ -4,7 +4,7 @@ use std::{fmt, str::FromStr};
 
 use serde::{Deserialize, Serialize};
 
-use super::invalid::{Invalid, serde_as_text};
+use super::value::invalid::{Invalid, serde_as_text};
 
 /// The file on control planes. It's a file, so that it can be read while the API is down. It isn't part of `cluster.toml`,
 /// because earlier releases refuse unknown keys there.

@@ -5,10 +5,8 @@ use time::{Duration, OffsetDateTime};
 use super::{kubelet_certificate, kubelet_files::KUBELET};
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        etcd::EtcdLayout,
-        node::NodeSpec,
-        observe::{Read, Seen},
+        spec::{cluster::ClusterSpec, etcd::EtcdLayout, node::NodeSpec},
+        state::observe::{Read, Seen},
     },
     pki, shell,
 };

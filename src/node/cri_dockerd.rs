@@ -1,7 +1,11 @@
 //! The user's own cri-dockerd, from a mirror or from the operator's machine.
 
 use crate::{
-    model::{observe::Read, op::Late, plan::Verdict, runtime::Source},
+    model::{
+        run::{op::Late, plan::Verdict},
+        spec::runtime::Source,
+        state::observe::Read,
+    },
     render::{cri_dockerd, proxy},
     shell,
     step::{Context, op},
@@ -44,7 +48,7 @@ mod tests {
     use super::*;
     use crate::{
         inventory::{self, Places},
-        model::{hex::sha256, observe::CommandSeen},
+        model::{state::observe::CommandSeen, value::hex::sha256},
         step::testing::{World, change, programs, reason, script, sh, sh_with},
     };
 

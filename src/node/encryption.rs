@@ -8,12 +8,16 @@ pub use steps::{backup, bring, change, load, mark, phase, unmark};
 use std::collections::BTreeMap;
 
 use crate::model::{
-    encryption::{FLAG, PATH, PENDING, State, state},
-    facts::{Encryption, EncryptionFile, Facts},
-    live::{Cluster, Live},
-    name::NodeName,
-    op::{Keys, Late},
-    plan::Verdict,
+    run::{
+        op::{Keys, Late},
+        plan::Verdict,
+    },
+    spec::encryption::{FLAG, PATH, PENDING, State, state},
+    state::{
+        facts::{Encryption, EncryptionFile, Facts},
+        live::{Cluster, Live},
+    },
+    value::name::NodeName,
 };
 use crate::render::extra_args;
 use crate::step::{Context, diff, op};
@@ -146,7 +150,7 @@ fn turn_on(context: &Context<'_>, live: &Live, all: &BTreeMap<NodeName, Option<&
 
 /// Why not all control planes are available, or `None` if every one has answered.
 pub fn not_all(
-    spec: &crate::model::cluster::ClusterSpec,
+    spec: &crate::model::spec::cluster::ClusterSpec,
     live: &Live,
     all: &BTreeMap<NodeName, Option<&Encryption>>,
 ) -> Option<String> {

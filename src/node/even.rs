@@ -1,6 +1,6 @@
 //! Even numbers of control planes: a removal may lead to one, a join may not.
 
-use crate::model::{cluster::ClusterSpec, plan::Refusal};
+use crate::model::{run::plan::Refusal, spec::cluster::ClusterSpec};
 
 /// Refuses the join of a control plane if it makes their number even: the extra etcd member doesn't let the cluster survive
 /// more failures, but is one more that can fail.
@@ -18,7 +18,7 @@ pub fn refusal(spec: &ClusterSpec) -> Option<Refusal> {
 #[cfg(test)]
 mod tests {
     use crate::{
-        model::{plan::Verdict, step::Action},
+        model::run::{plan::Verdict, step::Action},
         step::testing::{World, reason},
     };
 

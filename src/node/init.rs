@@ -4,10 +4,12 @@ use super::{etcd, kubeadm, kubelet_certificate, policies, restore};
 use crate::{
     facts::control_plane,
     model::{
-        etcd::EtcdLayout,
-        live::{Cluster, Live},
-        op::{Late, Op},
-        plan::{Change, Refusal, Verdict},
+        run::{
+            op::{Late, Op},
+            plan::{Change, Refusal, Verdict},
+        },
+        spec::etcd::EtcdLayout,
+        state::live::{Cluster, Live},
     },
     render::etcd::{credentials, seals},
     shell,
@@ -104,7 +106,7 @@ fn asking(etcd: EtcdLayout) -> String {
 /// Shell code that checks again, on the node, that init never finished.
 fn check_unfinished(context: &Context<'_>) -> String {
     let etcd = context.spec.etcd;
-    let server = std::net::SocketAddr::new(context.node.node_ip(), crate::model::cluster::API_SERVER_PORT);
+    let server = std::net::SocketAddr::new(context.node.node_ip(), crate::model::spec::cluster::API_SERVER_PORT);
     let check = shell::file(
         include_str!("init/check_unfinished.sh"),
         &[("kb_etcd_data", &etcd.data_folder()), ("kb_server", &format!("https://{server}"))],

@@ -13,14 +13,17 @@ use super::{
 };
 use crate::{
     model::{
-        believed,
-        cluster::EndpointKind,
-        etcd::EtcdLayout,
-        live::{Cluster, Live},
-        mode::Mode,
-        op::{Late, Op},
-        plan::{Change, Refusal, Verdict},
-        step::{Content, LateFile},
+        run::{
+            op::{Late, Op},
+            plan::{Change, Refusal, Verdict},
+            step::{Content, LateFile},
+        },
+        spec::{cluster::EndpointKind, etcd::EtcdLayout},
+        state::{
+            believed,
+            live::{Cluster, Live},
+        },
+        value::mode::Mode,
     },
     pki::{SharedPath, is_bundle},
     render::kubeadm::{DISCOVERY_PATH, NodeFacts, ca_path, join, node_conf},
@@ -270,7 +273,7 @@ fn refuse_voter(context: &Context<'_>) -> String {
 mod tests {
     use super::*;
     use crate::{
-        model::{facts::ClusterIdentity, net::Families},
+        model::{state::facts::ClusterIdentity, value::net::Families},
         step::testing::{World, change, kinds, programs, reason, script, sh_with},
     };
 

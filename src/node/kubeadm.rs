@@ -2,7 +2,10 @@
 
 use super::etcd;
 use crate::{
-    model::{encryption, etcd::EtcdLayout, op::Op},
+    model::{
+        run::op::Op,
+        spec::{encryption, etcd::EtcdLayout},
+    },
     pki::SharedPath,
     render::{
         self,
@@ -149,7 +152,7 @@ mod tests {
                 .replace("/opt/", &format!("{root}/opt/"))
         };
         let op = set_aside("x", "", Some(EtcdLayout::Stacked), true);
-        let crate::model::op::Work::Node { script, .. } = &op.work else { panic!() };
+        let crate::model::run::op::Work::Node { script, .. } = &op.work else { panic!() };
         sh_with(&prefix(script), &[("PATH", &path)]).unwrap();
         let aside: Vec<_> = std::fs::read_dir(root.join("var/lib/kbootstrap/aside")).unwrap().collect();
         let aside = aside[0].as_ref().unwrap().path();
@@ -190,7 +193,8 @@ mod tests {
         }
         std::os::unix::fs::symlink(root.join("disk"), root.join("var/lib/etcd")).unwrap();
         let (at, path) = (root.to_str().unwrap(), programs(&root, &[("systemctl", ":"), ("crictl", ":")]));
-        let crate::model::op::Work::Node { script, .. } = set_aside("x", "", Some(EtcdLayout::Stacked), false).work
+        let crate::model::run::op::Work::Node { script, .. } =
+            set_aside("x", "", Some(EtcdLayout::Stacked), false).work
         else {
             panic!()
         };
@@ -217,7 +221,7 @@ mod tests {
             std::fs::write(&key, "key").unwrap();
             let path = programs(folder.path(), &[("systemctl", ":"), ("crictl", ":")]);
             let op = set_aside("x", "", None, keep);
-            let crate::model::op::Work::Node { script, .. } = &op.work else { panic!() };
+            let crate::model::run::op::Work::Node { script, .. } = &op.work else { panic!() };
             let script = ["/etc/k", "/var/lib/k"]
                 .iter()
                 .fold(script.clone(), |text, at| text.replace(at, &format!("{}{at}", root.to_str().unwrap())));
@@ -235,7 +239,7 @@ mod tests {
         let prepare = "mkdir -p data/pods/a var/lib; touch data/pods/a/rows; ln -s ../../data var/lib/kubelet";
         sh_with(&format!("cd {at}; {prepare}; echo nfs {at}/data/pods/a nfs > mounts"), &[]).unwrap();
         let op = set_aside("x", "", None, false);
-        let crate::model::op::Work::Node { script, .. } = &op.work else { panic!() };
+        let crate::model::run::op::Work::Node { script, .. } = &op.work else { panic!() };
         let script = ["/etc/k", "/var/lib/k"]
             .iter()
             .fold(script.clone(), |text, path| text.replace(path, &format!("{at}{path}")));
@@ -257,7 +261,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = programs(folder.path(), &[("systemctl", "touch \"${0%/*}/touched\""), ("mkdir", "exit 9")]);
         let op = set_aside("x", "echo no >&2\nexit 1", Some(EtcdLayout::Stacked), false);
-        let crate::model::op::Work::Node { script, .. } = &op.work else { panic!() };
+        let crate::model::run::op::Work::Node { script, .. } = &op.work else { panic!() };
         assert_eq!(sh_with(script, &[("PATH", &path)]).unwrap_err(), "no\n");
         assert!(!folder.path().join("touched").exists());
     }

@@ -13,11 +13,13 @@ use super::{
 use crate::{
     cluster::config,
     model::{
-        mode::Mode,
-        observe::{ContentRead, Read},
-        op::Late,
-        plan::{Change, Verdict},
-        version::KubeVersion,
+        kubernetes::version::KubeVersion,
+        run::{
+            op::Late,
+            plan::{Change, Verdict},
+        },
+        state::observe::{ContentRead, Read},
+        value::mode::Mode,
     },
     render,
     step::{Context, diff, op, write},
@@ -127,7 +129,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        model::{cluster::SecurityProfile, release::Release},
+        model::{kubernetes::release::Release, spec::cluster::SecurityProfile},
         pki::SharedPki,
         step::testing::{World, change, script},
     };

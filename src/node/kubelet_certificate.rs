@@ -7,8 +7,8 @@
 use super::kubelet_files;
 use crate::{
     model::{
-        observe::{ContentRead, Read},
-        op::{Late, Op},
+        run::op::{Late, Op},
+        state::observe::{ContentRead, Read},
     },
     pki::bundle,
     shell,
@@ -61,7 +61,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        model::op::Work,
+        model::run::op::Work,
         pki::{Leaf, SharedPki, issue},
         step::testing::{World, sh_with},
     };

@@ -2,9 +2,11 @@
 
 use crate::{
     model::{
-        component::MONITORING,
-        op::{ClusterOp, NodeTaint},
-        plan::Verdict,
+        platform::component::MONITORING,
+        run::{
+            op::{ClusterOp, NodeTaint},
+            plan::Verdict,
+        },
     },
     render::taints,
     step::{Context, op},
@@ -108,7 +110,7 @@ fn show(taint: &NodeTaint) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{node::NodeSpec, op::Work};
+    use crate::model::{run::op::Work, spec::node::NodeSpec};
     use crate::step::testing::{World, change};
 
     fn world() -> World {

@@ -10,12 +10,17 @@ mod rules;
 use super::kubeadm::{refuse_over_state, set_aside_script};
 pub use crate::step::write::ASIDE;
 use crate::{
-    model::{cluster::ClusterSpec, etcd::EtcdLayout, hex::Hex, observe::Seen, op::Op, plan::Notice},
+    model::{
+        run::{op::Op, plan::Notice},
+        spec::{cluster::ClusterSpec, etcd::EtcdLayout},
+        state::observe::Seen,
+        value::hex::Hex,
+    },
     render, shell,
     step::{apt, op},
 };
 
-/// The id of the read ([`Read::Command`](crate::model::observe::Read)) that finds leftovers: the id of a step with
+/// The id of the read ([`Read::Command`](crate::model::state::observe::Read)) that finds leftovers: the id of a step with
 /// [`finding`] as its check.
 pub const FOUND: &str = "leave.found";
 

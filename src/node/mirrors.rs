@@ -5,12 +5,14 @@ use std::collections::BTreeMap;
 
 use crate::{
     model::{
-        mirror::{ImagesSpec, Mirror, RegistryName},
-        mode::Mode,
-        observe::{ContentRead, Read},
-        op::{Late, Op},
-        plan::{Change, Verdict},
-        step::{Content, File},
+        run::{
+            op::{Late, Op},
+            plan::{Change, Verdict},
+            step::{Content, File},
+        },
+        spec::mirror::{ImagesSpec, Mirror, RegistryName},
+        state::observe::{ContentRead, Read},
+        value::mode::Mode,
     },
     render::{
         HEADER,
@@ -130,8 +132,8 @@ mod tests {
     use super::*;
     use crate::{
         model::{
-            hex::sha256,
-            observe::{CommandSeen, FileSeen},
+            state::observe::{CommandSeen, FileSeen},
+            value::hex::sha256,
         },
         step::testing::{World, change, kinds, reason, script, sh_with},
     };

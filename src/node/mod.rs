@@ -43,9 +43,11 @@ pub use pki::DRAFT as PKI_DRAFT;
 
 use crate::{
     model::{
-        observe::Read,
-        plan::Verdict,
-        step::{Action, Step, StepKind},
+        run::{
+            plan::Verdict,
+            step::{Action, Step, StepKind},
+        },
+        state::observe::Read,
     },
     step::{
         Context, assert, block, directory, file, images, modules, packages, probe, repository, script, service, swap,

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::{
     facts::updates::Update,
-    model::op::Op,
+    model::run::op::Op,
     shell,
     step::{apt, op},
 };
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
     use crate::{
         facts::updates::{self, Updates},
-        model::{observe::Read, op::Work},
+        model::{run::op::Work, state::observe::Read},
         step::apt::testing::Machine,
     };
 

@@ -3,11 +3,15 @@
 use super::shared;
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        live::Cluster,
-        observe::{ContentRead, Read},
-        op::{Late, Op},
-        plan::Verdict,
+        run::{
+            op::{Late, Op},
+            plan::Verdict,
+        },
+        spec::etcd::EtcdLayout,
+        state::{
+            live::Cluster,
+            observe::{ContentRead, Read},
+        },
     },
     pki::SharedPath,
     shell,
@@ -121,7 +125,7 @@ mod tests {
 
     /// Runs an op on a fake machine: its folders are below `root`, its inputs in `root/in`.
     fn run(root: &Path, op: &Op) -> Result<String, String> {
-        let crate::model::op::Work::Node { script, .. } = &op.work else { panic!() };
+        let crate::model::run::op::Work::Node { script, .. } = &op.work else { panic!() };
         // The test may run without root, and then it can't change owners.
         let mut script = script.replace("-o root -g root", "");
         for folder in ["/etc/kubernetes", "/etc/kbootstrap", "/var/lib/kbootstrap"] {

@@ -1,7 +1,11 @@
 //! The files with policies that API servers read when they start. Every change that starts an API server writes them first.
 
 use crate::{
-    model::{cluster::ClusterSpec, hex::sha256, mode::Mode, observe::Read},
+    model::{
+        spec::cluster::ClusterSpec,
+        state::observe::Read,
+        value::{hex::sha256, mode::Mode},
+    },
     render::security,
     step::{Context, write},
 };

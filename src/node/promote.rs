@@ -6,7 +6,10 @@ use super::{
     kubeadm, policies,
 };
 use crate::{
-    model::{etcd::EtcdLayout, op::Op, plan::Verdict},
+    model::{
+        run::{op::Op, plan::Verdict},
+        spec::etcd::EtcdLayout,
+    },
     render::kubeadm::{NodeFacts, promotion},
     shell,
     step::{Context, op},

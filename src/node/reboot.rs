@@ -7,9 +7,9 @@ use crate::{
         runs::BATCH_PREFIX,
     },
     model::{
-        facts::Facts,
-        op::{Op, Work},
-        timeout::Timeout,
+        run::op::{Op, Work},
+        state::facts::Facts,
+        value::timeout::Timeout,
     },
     shell,
     step::{Context, REMARK},

@@ -10,11 +10,12 @@ use super::{
 };
 use crate::{
     model::{
-        cluster::NetworkKind,
-        etcd::EtcdLayout,
-        live::LiveNode,
-        op::Late,
-        plan::{Change, Verdict},
+        run::{
+            op::Late,
+            plan::{Change, Verdict},
+        },
+        spec::{cluster::NetworkKind, etcd::EtcdLayout},
+        state::live::LiveNode,
     },
     shell,
     step::{Context, hostname, op},
@@ -101,7 +102,7 @@ pub(super) fn judge_hostname(context: &Context<'_>) -> Verdict {
 mod tests {
     use super::*;
     use crate::{
-        model::facts::Link,
+        model::state::facts::Link,
         node::join,
         step::testing::{World, change, kinds, reason},
     };

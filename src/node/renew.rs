@@ -10,8 +10,8 @@ use super::{
 };
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        op::{Excuse, Late, Op},
+        run::op::{Excuse, Late, Op},
+        spec::etcd::EtcdLayout,
     },
     render::static_pods::Component,
     shell,

@@ -11,9 +11,9 @@ use super::{
 };
 use crate::{
     model::{
-        backup::{Part, Snapshot},
-        cluster::ClusterSpec,
-        op::Op,
+        run::op::Op,
+        spec::cluster::ClusterSpec,
+        storage::backup::{Part, Snapshot},
     },
     pki::SharedPath,
     render,
@@ -123,7 +123,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        model::{encryption, etcd::EtcdLayout},
+        model::spec::{encryption, etcd::EtcdLayout},
         render::identity,
         step::testing::{self, sh_with},
     };
@@ -154,7 +154,7 @@ mod tests {
             let root = folder.path();
             arrived(root, of);
             let spec = ClusterSpec { etcd: wanted, ..testing::spec() };
-            let crate::model::op::Work::Node { script, .. } = lay(&spec, &[]).work else { panic!() };
+            let crate::model::run::op::Work::Node { script, .. } = lay(&spec, &[]).work else { panic!() };
             let at = root.to_str().unwrap();
             let script = ["/etc/k", "/var/lib/k"]
                 .iter()

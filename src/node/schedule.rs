@@ -3,7 +3,12 @@
 
 use super::timer::{Key, Timer, own_file};
 use crate::{
-    model::{backup::Schedule, mode::Mode, observe::Read, op::Late, plan::Verdict},
+    model::{
+        run::{op::Late, plan::Verdict},
+        state::observe::Read,
+        storage::backup::Schedule,
+        value::mode::Mode,
+    },
     render::{
         s3::KEY_PATH,
         schedule::{self, FOLDER, SCRIPT_PATH, SERVICE, SERVICE_PATH, SUFFIX, TIMER, TIMER_PATH},
@@ -62,8 +67,8 @@ mod tests {
     use super::*;
     use crate::{
         model::{
-            observe::{CommandSeen, FileSeen, UnitSeen},
-            s3::S3Spec,
+            state::observe::{CommandSeen, FileSeen, UnitSeen},
+            storage::s3::S3Spec,
         },
         step::testing::{World, change, kinds, reason, script},
     };
@@ -150,7 +155,7 @@ mod tests {
         };
         world.spec.backup.s3 = Some(s3(None));
         assert!(reason(verdict(&world)).contains("the S3 account from /x"));
-        let digest = crate::model::hex::sha256(b"ID\nSECRET\n");
+        let digest = crate::model::value::hex::sha256(b"ID\nSECRET\n");
         world.spec.backup.s3 = Some(s3(Some(digest.clone())));
         install(&mut world);
         let all = change(verdict(&world));

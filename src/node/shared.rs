@@ -1,7 +1,7 @@
 //! Where control planes keep their shared files, for scripts. It depends on the etcd layout, see [`SharedPath::at`].
 
 use crate::{
-    model::{etcd::EtcdLayout, mode::Mode},
+    model::{spec::etcd::EtcdLayout, value::mode::Mode},
     pki::SharedPath,
     shell,
     step::write,

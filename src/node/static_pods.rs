@@ -9,9 +9,9 @@ pub(super) mod rewrite;
 use super::{etcd, policies, strays};
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        observe::{ContentRead, Read},
-        plan::{Change, Verdict},
+        run::plan::{Change, Verdict},
+        spec::etcd::EtcdLayout,
+        state::observe::{ContentRead, Read},
     },
     render::static_pods::Component,
     step::{Context, op},
@@ -84,7 +84,7 @@ mod tests {
 
     use super::{manifest::Manifest, rewrite::LAST_GOOD, *};
     use crate::{
-        model::release::Release,
+        model::kubernetes::release::Release,
         node::rotate,
         render::{
             images,
@@ -267,12 +267,12 @@ mod tests {
     #[test]
     fn policies_are_written_before_the_flag_that_needs_them() {
         let mut world = world();
-        let digests = |spec: &crate::model::cluster::ClusterSpec| {
+        let digests = |spec: &crate::model::spec::cluster::ClusterSpec| {
             let line = |policy: crate::render::security::Policy| {
-                format!("{}  {}\n", crate::model::hex::sha256(policy.text.as_bytes()), policy.path)
+                format!("{}  {}\n", crate::model::value::hex::sha256(policy.text.as_bytes()), policy.path)
             };
             let stdout = crate::render::security::policies(spec).into_iter().map(line).collect::<String>().into_bytes();
-            crate::model::observe::CommandSeen { code: 0, stdout }
+            crate::model::state::observe::CommandSeen { code: 0, stdout }
         };
         let there = digests(&world.spec);
         world.seen.commands.insert("policies".into(), there);

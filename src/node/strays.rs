@@ -3,8 +3,8 @@
 
 use crate::{
     model::{
-        observe::Read,
-        plan::{Notice, Refusal},
+        run::plan::{Notice, Refusal},
+        state::observe::Read,
     },
     render::static_pods::Component,
     shell::quote,
@@ -50,7 +50,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        model::observe::CommandSeen,
+        model::state::observe::CommandSeen,
         step::testing::{World, sh_with},
     };
 

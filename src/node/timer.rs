@@ -4,12 +4,14 @@ use std::path::Path;
 
 use crate::{
     model::{
-        backup::Schedule,
-        mode::Mode,
-        observe::{ContentRead, FileSeen, Read, UnitSeen},
-        op::{Late, Op},
-        plan::{Change, Verdict},
-        step::{Content, File},
+        run::{
+            op::{Late, Op},
+            plan::{Change, Verdict},
+            step::{Content, File},
+        },
+        state::observe::{ContentRead, FileSeen, Read, UnitSeen},
+        storage::backup::Schedule,
+        value::mode::Mode,
     },
     shell::{self, quote},
     step::{Context, file, op, write},

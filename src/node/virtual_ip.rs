@@ -5,13 +5,16 @@ use std::net::{IpAddr, SocketAddr};
 use super::{certificates, kubeadm};
 use crate::{
     model::{
-        facts::Link,
-        mode::Mode,
-        net::Cidr,
-        observe::{ContentRead, Read, Seen},
-        op::Op,
-        plan::{Change, Verdict},
-        step::{Content, File, Service, ServiceState, Watch},
+        run::{
+            op::Op,
+            plan::{Change, Verdict},
+            step::{Content, File, Service, ServiceState, Watch},
+        },
+        state::{
+            facts::Link,
+            observe::{ContentRead, Read, Seen},
+        },
+        value::{mode::Mode, net::Cidr},
     },
     pki,
     render::virtual_ip::{self as render, CHECK_PATH, CONFIG_PATH, UNIT, UNIT_PATH},
@@ -154,7 +157,7 @@ fn removal(context: &Context<'_>) -> Verdict {
 mod tests {
     use super::*;
     use crate::{
-        model::observe::FileSeen,
+        model::state::observe::FileSeen,
         step::testing::{World, change, kinds, reason},
     };
 

@@ -3,11 +3,13 @@
 use super::timer::{Key, Timer, own_file};
 use crate::{
     model::{
-        mode::Mode,
-        observe::Read,
-        op::{Late, Op},
-        plan::Verdict,
-        volume::{Claim, Snapshot, Volume},
+        run::{
+            op::{Late, Op},
+            plan::Verdict,
+        },
+        state::observe::Read,
+        storage::volume::{Claim, Snapshot, Volume},
+        value::mode::Mode,
     },
     render::volumes::{
         self, KEY_PATH, PASSWORD_PATH, RESTIC_PATH, SCRIPT_PATH, SERVICE, SERVICE_PATH, TIMER, TIMER_PATH,
@@ -88,7 +90,7 @@ pub fn restore(claim: &Claim, volume: &Volume, snapshot: &Snapshot, replaces: bo
 mod tests {
     use super::*;
     use crate::{
-        model::observe::FileSeen,
+        model::state::observe::FileSeen,
         render::volumes::tests::spec,
         step::testing::{World, change, kinds, reason},
     };

@@ -7,7 +7,7 @@ use sha2::{Digest, Sha256};
 use time::OffsetDateTime;
 use x509_parser::{extensions::GeneralName, pem::Pem, prelude::FromDer, x509::SubjectPublicKeyInfo};
 
-use crate::model::hex::{Hex, sha256};
+use crate::model::value::hex::{Hex, sha256};
 
 /// A certificate from a PEM text.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::Serialize;
 
 use super::{SharedFile, SharedPath};
-use crate::model::secret::Secret;
+use crate::model::value::secret::Secret;
 
 /// Identifies a CA.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]

@@ -8,7 +8,7 @@ use x509_parser::certificate::X509Certificate;
 use x509_parser::pem::{Pem, parse_x509_pem};
 
 use super::{Ca, Pair, PkiError, SharedFile, SharedPath, SharedPki, SigningPair};
-use crate::model::{hex::Hex, secret::Secret};
+use crate::model::value::{hex::Hex, secret::Secret};
 
 impl SharedPki {
     /// Reads the eight files of a control plane and checks what kubeadm doesn't: that each key belongs to its certificate, that

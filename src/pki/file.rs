@@ -4,9 +4,9 @@ use std::fmt;
 
 use serde::Serialize;
 
-use crate::model::etcd::EtcdLayout;
-use crate::model::mode::Mode;
-use crate::model::secret::Secret;
+use crate::model::spec::etcd::EtcdLayout;
+use crate::model::value::mode::Mode;
+use crate::model::value::secret::Secret;
 
 /// Name of a shared file in kubeadm's `certificatesDir`.
 ///

@@ -8,7 +8,7 @@ use rcgen::{
 use time::{Duration, OffsetDateTime};
 
 use super::{Ca, Pair, PkiError, SharedPki, SigningPair};
-use crate::model::secret::Secret;
+use crate::model::value::secret::Secret;
 
 /// How long a CA is valid: ten years of 365 days, as in kubeadm (`CACertificateValidityPeriod`).
 const VALIDITY: Duration = Duration::days(3650);

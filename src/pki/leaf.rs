@@ -10,8 +10,8 @@ use time::{Duration, OffsetDateTime};
 
 use super::generate::{BACKDATE, serial};
 use super::{Ca, Pair, PkiError};
-use crate::model::name::NodeName;
-use crate::model::secret::Secret;
+use crate::model::value::name::NodeName;
+use crate::model::value::secret::Secret;
 
 /// One year, as for kubeadm's certificates (`CertificateValidityPeriod`).
 const VALIDITY: Duration = Duration::days(365);

@@ -2,7 +2,7 @@
 
 use rcgen::{CertificateParams, DistinguishedName, DnType, KeyPair};
 
-use crate::model::secret::Secret;
+use crate::model::value::secret::Secret;
 
 /// Creates a key, and a request for a client certificate with this user (common name) and group (organisation). Returns the
 /// request and the key as PEM.

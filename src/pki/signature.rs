@@ -7,7 +7,7 @@ use ring::signature::{
 use sha2::{Digest, Sha256};
 use x509_parser::{pem::parse_x509_pem, prelude::FromDer, public_key::PublicKey, x509::SubjectPublicKeyInfo};
 
-use crate::model::{ca::CaDigest, hex::Hex};
+use crate::model::{spec::ca::CaDigest, value::hex::Hex};
 
 /// Verifies a signature and returns the digest of the CA that made it. `key` is the public key (PEM) that came with the
 /// signature, so the caller must check whether it trusts this digest.

@@ -4,15 +4,21 @@
 use super::{Input, runs};
 use crate::{
     model::{
-        cluster::{ClusterSpec, EndpointKind},
-        etcd::EtcdLayout,
-        name::NodeName,
-        node::NodeSpec,
-        observe,
-        op::{ClusterOp, Op},
-        plan::{Item, Owner, Plan, Verdict},
-        rolling::{HealthSource, Settle},
-        version::KubeVersion,
+        kubernetes::version::KubeVersion,
+        run::{
+            op::{ClusterOp, Op},
+            plan::{Item, Owner, Plan, Verdict},
+        },
+        spec::{
+            cluster::{ClusterSpec, EndpointKind},
+            etcd::EtcdLayout,
+            node::NodeSpec,
+        },
+        state::{
+            observe,
+            rolling::{HealthSource, Settle},
+        },
+        value::name::NodeName,
     },
     node::etcd,
     step::op,
@@ -162,8 +168,8 @@ mod tests {
     use super::*;
     use crate::{
         model::{
-            observe::Observation,
-            plan::{Chain, Change, Gate},
+            run::plan::{Chain, Change, Gate},
+            state::observe::Observation,
         },
         plan::{check::passed, item, turn::Turns},
         step::testing::World,

@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use super::{Input, item};
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        facts::{ClusterIdentity, Facts},
-        live::{Cluster, Live},
-        name::NodeName,
-        node::NodeSpec,
-        observe::{self, Observation, Seen},
-        plan::{Item, Refusal, Verdict},
+        run::plan::{Item, Refusal, Verdict},
+        spec::{cluster::ClusterSpec, node::NodeSpec},
+        state::{
+            facts::{ClusterIdentity, Facts},
+            live::{Cluster, Live},
+            observe::{self, Observation, Seen},
+        },
+        value::name::NodeName,
     },
     pki,
     step::Context,

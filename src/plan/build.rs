@@ -11,13 +11,13 @@ use super::{
 use crate::{
     cluster,
     model::{
-        cluster::ClusterSpec,
-        live::Cluster,
-        name::NodeName,
-        node::NodeSpec,
-        observe::Observation,
-        plan::{Chain, Extent, Item, Notice, Owner, Plan, Verdict},
-        step::{Probe, Step, StepKind},
+        run::{
+            plan::{Chain, Extent, Item, Notice, Owner, Plan, Verdict},
+            step::{Probe, Step, StepKind},
+        },
+        spec::{cluster::ClusterSpec, node::NodeSpec},
+        state::{live::Cluster, observe::Observation},
+        value::name::NodeName,
     },
     node,
     step::{self, Context},

@@ -4,15 +4,19 @@ use std::collections::BTreeMap;
 
 use crate::{
     model::{
-        believed,
-        cluster::ClusterSpec,
-        etcd::{EtcdLayout, quorum},
-        facts::Kubernetes,
-        live::Cluster,
-        name::NodeName,
-        observe::{Observation, facts},
-        plan::Refusal,
-        trouble::Trouble,
+        run::plan::Refusal,
+        spec::{
+            cluster::ClusterSpec,
+            etcd::{EtcdLayout, quorum},
+        },
+        state::{
+            believed,
+            facts::Kubernetes,
+            live::Cluster,
+            observe::{Observation, facts},
+            trouble::Trouble,
+        },
+        value::name::NodeName,
     },
     render::etcd::peer_url,
 };
@@ -61,7 +65,7 @@ impl<'a> Members<'a> {
             || believed::restoring(spec, cluster.live(), facts(observations)).is_some();
         let list = told.first().filter(|etcd| !etcd.is_empty());
         let voters = spec.members().filter(|node| {
-            let votes = |member: &crate::model::facts::EtcdMember| !member.learner && !member.name.is_empty();
+            let votes = |member: &crate::model::state::facts::EtcdMember| !member.learner && !member.name.is_empty();
             !is_forming && list.is_none_or(|etcd| etcd.member_of(&node.name, &peer_url(node)).is_some_and(votes))
         });
         let has_others = |name: &NodeName| {

@@ -5,14 +5,13 @@ use std::collections::BTreeMap;
 use super::{away::settle, build::Input, item, turn::Turns};
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        facts::Etcd,
-        live::Cluster,
-        name::NodeName,
-        observe::Observation,
-        op::Op,
-        plan::{Chain, Change, Gate, Item, Owner, Plan, Verdict},
-        rolling::HealthSource,
+        run::{
+            op::Op,
+            plan::{Chain, Change, Gate, Item, Owner, Plan, Verdict},
+        },
+        spec::cluster::ClusterSpec,
+        state::{facts::Etcd, live::Cluster, observe::Observation, rolling::HealthSource},
+        value::name::NodeName,
     },
     node::etcd,
     step::op,
@@ -128,12 +127,13 @@ fn change(step: &str, title: &str, ops: Vec<Op>, disrupts: Option<String>) -> It
 mod tests {
     use super::*;
     use crate::model::{
-        cluster::ClusterSpec,
-        live::Live,
-        name::ClusterName,
-        node::{NodeSpec, Role},
-        observe::Seen,
-        release::Release,
+        kubernetes::release::Release,
+        spec::{
+            cluster::ClusterSpec,
+            node::{NodeSpec, Role},
+        },
+        state::{live::Live, observe::Seen},
+        value::name::ClusterName,
     };
 
     fn plan(members: &[(&str, u64, u64)], alarm: bool) -> Plan {

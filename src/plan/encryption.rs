@@ -16,13 +16,17 @@ use std::collections::BTreeMap;
 use super::{after_preflight, basis::Basis, build::Input, item};
 use crate::{
     model::{
-        encryption::{Phase, State, state},
-        facts::Facts,
-        live::{Cluster, Live},
-        name::NodeName,
-        op::{ClusterOp, Keys, Op},
-        plan::{Chain, Gate, Item, KeysGate, Notice, Owner, Plan, Refusal, Verdict},
-        step::{Action, Step, StepKind},
+        run::{
+            op::{ClusterOp, Keys, Op},
+            plan::{Chain, Gate, Item, KeysGate, Notice, Owner, Plan, Refusal, Verdict},
+            step::{Action, Step, StepKind},
+        },
+        spec::encryption::{Phase, State, state},
+        state::{
+            facts::Facts,
+            live::{Cluster, Live},
+        },
+        value::name::NodeName,
     },
     node::encryption::{self as keys, change},
     step::op,
@@ -64,7 +68,7 @@ pub fn turn_on(input: &Input, basis: &Basis<'_>, chains: &mut [Chain]) -> Rest {
     let configures = input.cluster_steps.iter().any(is_config);
     for chain in chains.iter_mut() {
         let Owner::Node(name) = chain.owner.clone() else { continue };
-        if !input.spec.node(&name).is_some_and(crate::model::node::NodeSpec::is_control_plane) {
+        if !input.spec.node(&name).is_some_and(crate::model::spec::node::NodeSpec::is_control_plane) {
             continue;
         }
         if all {

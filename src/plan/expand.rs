@@ -3,12 +3,11 @@
 use super::values;
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        node::NodeSpec,
-        step::{
+        run::step::{
             Action, Block, Content, File, Images, PackageWish, Probe, Repository, Service, ServiceState, Step,
             StepKind, Sysctls, Time, Watch,
         },
+        spec::{cluster::ClusterSpec, node::NodeSpec},
     },
     playbook::{Chain, Given, PackageItem, Playbook, Template, TemplateKind},
     render,
@@ -149,12 +148,14 @@ mod tests {
     use super::*;
     use crate::{
         model::{
-            cluster::{EndpointKind, RuntimeKind},
-            name::ClusterName,
-            node::Role,
-            proxy::ProxySpec,
-            release::Release,
-            step::{LateFile, StepId},
+            kubernetes::release::Release,
+            run::step::{LateFile, StepId},
+            spec::{
+                cluster::{EndpointKind, RuntimeKind},
+                node::Role,
+                proxy::ProxySpec,
+            },
+            value::name::ClusterName,
         },
         node, playbook,
         step::testing::{programs, sh_with},
@@ -265,7 +266,7 @@ mod tests {
         let mut scripts = std::collections::BTreeMap::new();
         for step in steps(&spec(), 0) {
             for read in node::reads(&step) {
-                if let crate::model::observe::Read::Command { id, script } = read {
+                if let crate::model::state::observe::Read::Command { id, script } = read {
                     let known = scripts.insert(id.clone(), script.clone()).unwrap_or_else(|| script.clone());
                     assert_eq!(known, script, "{id}");
                 }

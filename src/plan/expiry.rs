@@ -8,13 +8,13 @@ use super::{
 };
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        name::NodeName,
-        node::NodeSpec,
-        observe::{Observation, Seen},
-        plan::{Gate, Item, Notice, Owner, Plan, Verdict},
-        step::{Action, StepKind},
-        words::first_of,
+        run::{
+            plan::{Gate, Item, Notice, Owner, Plan, Verdict},
+            step::{Action, StepKind},
+        },
+        spec::{cluster::ClusterSpec, node::NodeSpec},
+        state::observe::{Observation, Seen},
+        value::{name::NodeName, words::first_of},
     },
     node::{
         certificates::{self, Expiring, Remedy},

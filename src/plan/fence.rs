@@ -3,11 +3,13 @@
 use super::{Input, item};
 use crate::{
     model::{
-        drain::OUT_OF_SERVICE,
-        name::NodeName,
-        observe::Observation,
-        op::ClusterOp,
-        plan::{Chain, Change, Owner, Plan, Verdict},
+        kubernetes::drain::OUT_OF_SERVICE,
+        run::{
+            op::ClusterOp,
+            plan::{Chain, Change, Owner, Plan, Verdict},
+        },
+        state::observe::Observation,
+        value::name::NodeName,
     },
     step::op,
 };

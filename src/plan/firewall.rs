@@ -4,10 +4,9 @@ use std::{borrow::Cow, collections::BTreeSet, net::IpAddr};
 
 use crate::{
     model::{
-        name::NodeName,
-        net::Families,
-        node::{NodeSpec, Role},
-        step::{Content, Step, StepKind},
+        run::step::{Content, Step, StepKind},
+        spec::node::{NodeSpec, Role},
+        value::{name::NodeName, net::Families},
     },
     render::firewall,
     step::Context,
@@ -55,7 +54,7 @@ fn unlisted(context: &Context<'_>) -> Vec<NodeSpec> {
 mod tests {
     use super::*;
     use crate::{
-        model::plan::{Item, Verdict},
+        model::run::plan::{Item, Verdict},
         plan::{build::node_items, expand},
         playbook,
         step::testing::{World, change},

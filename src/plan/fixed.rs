@@ -7,16 +7,19 @@ use serde_json::Value;
 use super::{Input, item};
 use crate::{
     model::{
-        believed,
-        cluster::{ClusterSpec, EndpointKind, NetworkKind, NodeMask, Role},
-        etcd::EtcdLayout,
-        facts::{Facts, Kubernetes},
-        live::{Cluster, Live, LiveNode},
-        name::NodeName,
-        net::Family,
-        node::NodeSpec,
-        observe::{FileSeen, Observation, facts},
-        plan::{Chain, Notice, Owner, Plan, Refusal, Verdict},
+        run::plan::{Chain, Notice, Owner, Plan, Refusal, Verdict},
+        spec::{
+            cluster::{ClusterSpec, EndpointKind, NetworkKind, NodeMask, Role},
+            etcd::EtcdLayout,
+            node::NodeSpec,
+        },
+        state::{
+            believed,
+            facts::{Facts, Kubernetes},
+            live::{Cluster, Live, LiveNode},
+            observe::{FileSeen, Observation, facts},
+        },
+        value::{name::NodeName, net::Family},
     },
     render::{endpoint, extra_args, network},
 };

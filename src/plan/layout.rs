@@ -4,14 +4,18 @@ use std::collections::BTreeMap;
 
 use crate::{
     model::{
-        believed,
-        cluster::{ClusterSpec, NodeSpec},
-        etcd::EtcdLayout,
-        facts::{EtcdMember, Facts, Kubernetes},
-        live::{Cluster, Live},
-        name::NodeName,
-        observe::{Observation, facts},
-        plan::Notice,
+        run::plan::Notice,
+        spec::{
+            cluster::{ClusterSpec, NodeSpec},
+            etcd::EtcdLayout,
+        },
+        state::{
+            believed,
+            facts::{EtcdMember, Facts, Kubernetes},
+            live::{Cluster, Live},
+            observe::{Observation, facts},
+        },
+        value::name::NodeName,
     },
     render::etcd,
 };
@@ -158,7 +162,7 @@ pub fn zone_of_too_many(spec: &ClusterSpec) -> Option<(String, String)> {
     for member in &members {
         zones.entry(member.zone.as_ref()?.as_str()).or_default().push(member.name.as_str());
     }
-    let quorum = crate::model::etcd::quorum(members.len());
+    let quorum = crate::model::spec::etcd::quorum(members.len());
     let (zone, names) = zones.iter().max_by_key(|(_, names)| names.len())?;
     if members.len() < 3 || members.len() - names.len() >= quorum {
         return None;
@@ -189,11 +193,13 @@ mod tests {
     use super::*;
     use crate::{
         model::{
-            facts::{Disk, Etcd},
-            label::LabelValue,
-            live::LiveNode,
-            net::Families,
-            observe::Seen,
+            spec::label::LabelValue,
+            state::{
+                facts::{Disk, Etcd},
+                live::LiveNode,
+                observe::Seen,
+            },
+            value::net::Families,
         },
         step::testing,
     };

@@ -41,14 +41,17 @@ pub use scope::{Move, Scope};
 
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        facts::Kubernetes,
-        hex::Hex,
-        live::LiveNode,
-        name::{ClusterName, NodeName},
-        op::{ClusterOp, Op},
-        plan::{Chain, Gate, Item, Owner, Plan, Refusal, Verdict},
-        step::StepId,
+        run::{
+            op::{ClusterOp, Op},
+            plan::{Chain, Gate, Item, Owner, Plan, Refusal, Verdict},
+            step::StepId,
+        },
+        spec::cluster::ClusterSpec,
+        state::{facts::Kubernetes, live::LiveNode},
+        value::{
+            hex::Hex,
+            name::{ClusterName, NodeName},
+        },
     },
     step::op,
 };

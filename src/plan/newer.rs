@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use super::checked;
 use crate::model::{
-    cluster::ClusterSpec,
     format::{self, Record},
-    name::NodeName,
-    observe::Observation,
-    plan::{Chain, Owner, Plan, Refusal},
+    run::plan::{Chain, Owner, Plan, Refusal},
+    spec::cluster::ClusterSpec,
+    state::observe::Observation,
+    value::name::NodeName,
 };
 
 /// The plan that replaces any other one. Only control planes count, so that a worker can't lock the operator out.
@@ -35,7 +35,7 @@ pub fn refusal(spec: &ClusterSpec, observations: &BTreeMap<NodeName, Observation
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{model::observe::Seen, step::testing};
+    use crate::{model::state::observe::Seen, step::testing};
 
     fn reason(node: &str, format: Option<Record>) -> Option<String> {
         let mut seen = Seen::default();

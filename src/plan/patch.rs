@@ -13,10 +13,12 @@ use crate::{
         updates::{self, Updates},
     },
     model::{
-        name::NodeName,
-        observe::{Observation, Seen},
-        plan::{Change, Extent, Notice, Plan, Refusal, Verdict},
-        step::{Step, StepKind},
+        run::{
+            plan::{Change, Extent, Notice, Plan, Refusal, Verdict},
+            step::{Step, StepKind},
+        },
+        state::observe::{Observation, Seen},
+        value::name::NodeName,
     },
     node::{patch, reboot::When},
     render,

@@ -4,11 +4,13 @@
 use super::{Input, checked};
 use crate::model::{
     format,
-    name::NodeName,
-    node::NodeSpec,
-    observe::Observation,
-    plan::{Chain, Item, Owner, Plan, Refusal, Verdict},
-    step::{Action, Step, StepKind},
+    run::{
+        plan::{Chain, Item, Owner, Plan, Refusal, Verdict},
+        step::{Action, Step, StepKind},
+    },
+    spec::node::NodeSpec,
+    state::observe::Observation,
+    value::name::NodeName,
 };
 
 /// The refusal for adding these nodes. `up` is the plan of `up` for the input. An interrupted run may always continue.
@@ -76,7 +78,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        model::{facts::ClusterIdentity, plan::Change},
+        model::{run::plan::Change, state::facts::ClusterIdentity},
         plan::{expand, item},
         playbook,
         step::testing::World,
@@ -135,12 +137,15 @@ mod tests {
             edit(&mut world);
             reasons(&world, "cp2", "runtime.service", Some("it restarts")).map(|reason| reason.is_some())
         };
-        fn object<'a>(world: &'a mut World, name: &str) -> &'a mut crate::model::live::LiveNode {
+        fn object<'a>(world: &'a mut World, name: &str) -> &'a mut crate::model::state::live::LiveNode {
             world.live_mut().nodes.get_mut(&name.parse::<NodeName>().unwrap()).unwrap()
         }
         assert_eq!(waits(|world| object(world, "w1").ready = false), [true, false]);
         assert_eq!(waits(|world| object(world, "w1").unschedulable = true), [true, false]);
-        assert_eq!(waits(|world| world.spec.nodes[3].role = crate::model::node::Role::ControlPlane), [true, false]);
+        assert_eq!(
+            waits(|world| world.spec.nodes[3].role = crate::model::spec::node::Role::ControlPlane),
+            [true, false]
+        );
         assert_eq!(waits(|world| object(world, "cp2").ready = false), [false, false], "`up` may not help cp2");
         assert_eq!(waits(|world| world.seen.facts.kubernetes.identity = Some(ClusterIdentity::lab(1))), [false, true]);
     }

@@ -5,11 +5,9 @@ use std::{collections::BTreeSet, net::IpAddr};
 use serde_json::Value;
 
 use crate::model::{
-    facts::Facts,
-    label::LabelValue,
-    name::{Host, NodeName},
-    node::Role,
-    observe::Seen,
+    spec::{label::LabelValue, node::Role},
+    state::{facts::Facts, observe::Seen},
+    value::name::{Host, NodeName},
 };
 
 /// What cloud-init knows about a machine, without secrets.
@@ -128,7 +126,7 @@ fn kubernetes(facts: &Facts) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{
+    use crate::model::state::{
         facts::{ClusterIdentity, Link},
         observe::FileSeen,
     };

@@ -8,11 +8,12 @@ use super::{
 use crate::{
     facts::boot::{self, Boot},
     model::{
-        name::NodeName,
-        observe::Observation,
-        op::ClusterOp,
-        plan::{Item, Notice, Plan, Verdict},
-        rolling::Boots,
+        run::{
+            op::ClusterOp,
+            plan::{Item, Notice, Plan, Verdict},
+        },
+        state::{observe::Observation, rolling::Boots},
+        value::name::NodeName,
     },
     node::reboot::When,
     step::{Context, op},

@@ -10,13 +10,14 @@ use super::{
 };
 use crate::{
     model::{
-        etcd::quorum,
-        live::Live,
-        name::NodeName,
-        node::NodeSpec,
-        observe::{Observation, Seen},
-        plan::{Chain, Change, Extent, Gate, Owner, Plan, Refusal, Verdict},
-        trouble::Trouble,
+        run::plan::{Chain, Change, Extent, Gate, Owner, Plan, Refusal, Verdict},
+        spec::{etcd::quorum, node::NodeSpec},
+        state::{
+            live::Live,
+            observe::{Observation, Seen},
+            trouble::Trouble,
+        },
+        value::name::NodeName,
     },
     node::etcd,
     step::{Context, op, write::ASIDE},

@@ -12,17 +12,19 @@ use super::{
 };
 use crate::{
     model::{
-        cluster::{ClusterSpec, NodeSpec},
-        drain::{DrainPolicy, Fate, Loss, NodePod, NodeVolume},
-        facts::EtcdMember,
-        hex::Hex,
-        live::{Cluster, Live, LiveNode},
-        name::NodeName,
-        observe::{Observation, Seen},
-        op::{ClusterOp, Op},
-        plan::{Chain, Change, Gate, Item, Notice, Owner, Plan, Verdict},
-        step::{Action, Only, Script, Step, StepId, StepKind},
-        timeout::Timeout,
+        kubernetes::drain::{DrainPolicy, Fate, Loss, NodePod, NodeVolume},
+        run::{
+            op::{ClusterOp, Op},
+            plan::{Chain, Change, Gate, Item, Notice, Owner, Plan, Verdict},
+            step::{Action, Only, Script, Step, StepId, StepKind},
+        },
+        spec::cluster::{ClusterSpec, NodeSpec},
+        state::{
+            facts::EtcdMember,
+            live::{Cluster, Live, LiveNode},
+            observe::{Observation, Seen},
+        },
+        value::{hex::Hex, name::NodeName, timeout::Timeout},
     },
     node::{self, leave},
     render::{endpoint, etcd},

@@ -12,14 +12,13 @@ use super::{
 };
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        live::Cluster,
-        name::NodeName,
-        node::NodeSpec,
-        observe::Observation,
-        op::Late,
-        plan::{Chain, Change, Gate, Item, Notice, Owner, Plan, Verdict},
-        rolling::HealthSource,
+        run::{
+            op::Late,
+            plan::{Chain, Change, Gate, Item, Notice, Owner, Plan, Verdict},
+        },
+        spec::{etcd::EtcdLayout, node::NodeSpec},
+        state::{live::Cluster, observe::Observation, rolling::HealthSource},
+        value::name::NodeName,
     },
     node::{etcd, kubelet_certificate, kubelet_files::KUBELET, renew, upgrade},
     step::{Context, op},
@@ -174,7 +173,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        model::observe::Seen,
+        model::state::observe::Seen,
         step::testing::{change, kinds},
     };
 

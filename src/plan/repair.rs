@@ -3,11 +3,13 @@
 use super::{Input, basis::Basis, damage::Members, item};
 use crate::{
     model::{
-        believed,
-        live::Cluster,
-        observe::{Observation, facts},
-        plan::{Chain, Extent, Notice, Owner, Plan, Refusal, Verdict},
-        trouble::Trouble,
+        run::plan::{Chain, Extent, Notice, Owner, Plan, Refusal, Verdict},
+        state::{
+            believed,
+            live::Cluster,
+            observe::{Observation, facts},
+            trouble::Trouble,
+        },
     },
     node::etcd,
 };
@@ -27,7 +29,7 @@ pub fn build(input: &Input<'_>) -> Option<Plan> {
         let (Some(node), Some(Observation::Seen(seen))) = (input.spec.node(name), input.observations.get(name)) else {
             continue;
         };
-        let id = |identity: Option<&crate::model::facts::ClusterIdentity>| identity.map(|identity| identity.id);
+        let id = |identity: Option<&crate::model::state::facts::ClusterIdentity>| identity.map(|identity| identity.id);
         if id(seen.facts.kubernetes.identity.as_ref()) != id(basis.identity.as_ref()) {
             continue;
         }
@@ -44,7 +46,7 @@ pub fn build(input: &Input<'_>) -> Option<Plan> {
     if repairs.is_empty() && refusals.is_empty() {
         return None;
     }
-    let chain = |name: &crate::model::name::NodeName, verdict| Chain {
+    let chain = |name: &crate::model::value::name::NodeName, verdict| Chain {
         owner: Owner::Node(name.clone()),
         items: vec![item(STEP.0, STEP.1, verdict)],
     };
@@ -74,7 +76,7 @@ pub const FULL: (&str, &str) = (
 /// Refuses the usual plan while etcd is full, unless it restarts members: that may raise their quota.
 pub fn unless_full(input: &Input<'_>, mut plan: Plan) -> Plan {
     let told = believed::etcd(input.spec, input.cluster.live(), facts(input.observations));
-    let restarts = plan.items().any(|(_, item)| item.has(crate::model::op::Impact::StopsMember));
+    let restarts = plan.items().any(|(_, item)| item.has(crate::model::run::op::Impact::StopsMember));
     if told.iter().any(|etcd| etcd.is_full()) && !restarts {
         let refused = item("repair.etcd-space", "etcd accepts writes", Verdict::Refused(Refusal::new(FULL.0, FULL.1)));
         plan.chains = vec![Chain { owner: Owner::Cluster, items: vec![refused] }];

@@ -5,12 +5,16 @@ use std::collections::BTreeMap;
 use super::{after_preflight, guard, item};
 use crate::{
     model::{
-        cluster::{ClusterSpec, NodeSpec},
-        facts::ClusterIdentity,
-        name::NodeName,
-        observe::{Observation, Seen},
-        op::Excuse,
-        plan::{Chain, Change, Item, Notice, Owner, Plan, Verdict},
+        run::{
+            op::Excuse,
+            plan::{Chain, Change, Item, Notice, Owner, Plan, Verdict},
+        },
+        spec::cluster::{ClusterSpec, NodeSpec},
+        state::{
+            facts::ClusterIdentity,
+            observe::{Observation, Seen},
+        },
+        value::name::NodeName,
     },
     node::leave,
     step::op,
@@ -97,7 +101,9 @@ fn items(spec: &ClusterSpec, seen: &Seen, ours: Option<&ClusterIdentity>, purge:
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{name::ClusterName, node::Role, observe::CommandSeen, release::Release};
+    use crate::model::{
+        kubernetes::release::Release, spec::node::Role, state::observe::CommandSeen, value::name::ClusterName,
+    };
 
     fn name(text: &str) -> NodeName {
         text.parse().unwrap()

@@ -9,15 +9,15 @@ use super::{Input, after_preflight, guard, item};
 use crate::{
     error::{Error, ExitStatus},
     model::{
-        backup::{Machine, Manifest},
-        cluster::{ClusterSpec, NodeSpec},
-        facts::Disk,
-        live::LiveNode,
-        name::NodeName,
-        observe::Observation,
-        op::Excuse,
-        plan::{Chain, Change, Item, Notice, Owner, Plan, Verdict},
-        step::{Step, StepId, StepKind},
+        run::{
+            op::Excuse,
+            plan::{Chain, Change, Item, Notice, Owner, Plan, Verdict},
+            step::{Step, StepId, StepKind},
+        },
+        spec::cluster::{ClusterSpec, NodeSpec},
+        state::{facts::Disk, live::LiveNode, observe::Observation},
+        storage::backup::{Machine, Manifest},
+        value::name::NodeName,
     },
     node::restore,
     step::op,
@@ -233,13 +233,11 @@ fn unfit<'a>(input: &'a Restoring<'_>, node: &NodeName) -> impl Iterator<Item = 
 mod tests {
     use super::*;
     use crate::model::{
-        backup::{Part, PartName, Snapshot},
-        facts::ClusterIdentity,
-        hex::Hex,
-        name::ClusterName,
-        node::Role,
-        observe::Seen,
-        release::Release,
+        kubernetes::release::Release,
+        spec::node::Role,
+        state::{facts::ClusterIdentity, observe::Seen},
+        storage::backup::{Part, PartName, Snapshot},
+        value::{hex::Hex, name::ClusterName},
     };
 
     fn spec() -> ClusterSpec {

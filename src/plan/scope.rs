@@ -3,9 +3,11 @@
 use std::collections::BTreeSet;
 
 use crate::model::{
-    cluster::{ClusterSpec, EndpointKind},
-    name::NodeName,
-    node::NodeSpec,
+    spec::{
+        cluster::{ClusterSpec, EndpointKind},
+        node::NodeSpec,
+    },
+    value::name::NodeName,
 };
 
 /// The nodes to observe and plan for. A plan needs all control planes.
@@ -57,7 +59,7 @@ impl Scope {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{node::Role, release::Release};
+    use crate::model::{kubernetes::release::Release, spec::node::Role};
 
     fn node(name: &str) -> NodeSpec {
         let role = if name.starts_with("cp") { Role::ControlPlane } else { Role::Worker };

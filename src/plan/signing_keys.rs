@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use super::build::Input;
 use crate::{
     model::{
-        observe::Observation,
-        plan::{Chain, Notice, Owner, Verdict},
-        step::StepKind,
+        run::{
+            plan::{Chain, Notice, Owner, Verdict},
+            step::StepKind,
+        },
+        state::observe::Observation,
     },
     step,
 };

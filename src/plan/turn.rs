@@ -1,6 +1,6 @@
 //! Turns: nodes change one at a time, or in batches.
 
-use crate::model::plan::{Gate, Item};
+use crate::model::run::plan::{Gate, Item};
 
 /// Gives turns to nodes, in the order of the calls. A turn starts when the previous one is over.
 #[derive(Default)]
@@ -42,7 +42,7 @@ impl Turns {
 mod tests {
     use super::*;
     use crate::{
-        model::plan::{Change, Verdict},
+        model::run::plan::{Change, Verdict},
         plan::item,
     };
 

@@ -3,9 +3,8 @@
 
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        node::NodeSpec,
-        step::{Content, LateFile, Package, Repository},
+        run::step::{Content, LateFile, Package, Repository},
+        spec::{cluster::ClusterSpec, node::NodeSpec},
     },
     node::metrics,
     playbook::Name,
@@ -101,7 +100,7 @@ pub fn urls(name: Name, spec: &ClusterSpec, node: &NodeSpec) -> Vec<String> {
 mod tests {
     use super::*;
     use crate::{
-        model::{name::ClusterName, node::Role, release::Release},
+        model::{kubernetes::release::Release, spec::node::Role, value::name::ClusterName},
         playbook::Shape,
     };
 

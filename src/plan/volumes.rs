@@ -6,16 +6,21 @@ use super::{Input, item};
 use crate::{
     facts::volumes::{self as facts, Folders},
     model::{
-        backup::moment_text,
-        cluster::ClusterSpec,
-        component::LOCAL_STORAGE,
-        hex::Hex,
-        live::Live,
-        name::NodeName,
-        observe::{Observation, Read},
-        op::ClusterOp,
-        plan::{Chain, Change, Extent, Notice, Owner, Plan, Refusal, Verdict},
-        volume::{Backing, Claim, Claims, Snapshot, Snapshots, Volume},
+        platform::component::LOCAL_STORAGE,
+        run::{
+            op::ClusterOp,
+            plan::{Chain, Change, Extent, Notice, Owner, Plan, Refusal, Verdict},
+        },
+        spec::cluster::ClusterSpec,
+        state::{
+            live::Live,
+            observe::{Observation, Read},
+        },
+        storage::{
+            backup::moment_text,
+            volume::{Backing, Claim, Claims, Snapshot, Snapshots, Volume},
+        },
+        value::{hex::Hex, name::NodeName},
     },
     node::volumes,
     render::volumes::RESTIC_PATH,

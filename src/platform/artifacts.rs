@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::inventory::catalogue;
-use crate::model::cluster::{ClusterSpec, NodeSpec, Role, RuntimeKind};
-use crate::model::{component::Download, image::ImageRef, release::Release};
+use crate::model::spec::cluster::{ClusterSpec, NodeSpec, Role, RuntimeKind};
+use crate::model::{kubernetes::release::Release, platform::component::Download, value::image::ImageRef};
 use crate::render::{images, network};
 
 pub struct Artifacts {
@@ -47,7 +47,7 @@ fn cri_dockerd(spec: &ClusterSpec) -> Vec<Download> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::step::StepKind;
+    use crate::model::run::step::StepKind;
     use crate::{plan::expand::node_steps, playbook, step::testing};
 
     #[test]

@@ -2,7 +2,7 @@
 
 use std::{env, path::PathBuf};
 
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// `$XDG_CACHE_HOME/kbootstrap`, by default in `~/.cache`.
 pub fn folder() -> Result<PathBuf, Invalid> {

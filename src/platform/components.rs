@@ -7,7 +7,11 @@ use serde_json::Value;
 
 use super::download;
 use crate::error::Error;
-use crate::model::{cluster::ClusterSpec, component::Component, hex::sha256, name::SetName};
+use crate::model::{
+    platform::component::Component,
+    spec::cluster::ClusterSpec,
+    value::{hex::sha256, name::SetName},
+};
 
 pub use secrets::{SECRET, entries as secret_entries};
 

@@ -7,7 +7,7 @@ use sha2::{Digest, Sha256};
 use super::cache;
 use crate::{
     error::Error,
-    model::{component::Download, hex::Hex},
+    model::{platform::component::Download, value::hex::Hex},
 };
 
 /// The published manifests, as they are applied.

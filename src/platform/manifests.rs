@@ -14,12 +14,12 @@ pub use placeholders::warnings;
 
 use super::{components::Rendered, programs::Programs};
 use crate::diag::Problems;
-use crate::model::invalid::Invalid;
-use crate::model::kinds;
-use crate::model::live::ObjectRef;
-use crate::model::manifest::{Entry, Manifest, Phase, Place, Source, UserSet, check_namespace, defines};
-use crate::model::name::{Namespace, SetName};
-use crate::model::version::KubeVersion;
+use crate::model::kubernetes::kinds;
+use crate::model::kubernetes::version::KubeVersion;
+use crate::model::platform::manifest::{Entry, Manifest, Phase, Place, Source, UserSet, check_namespace, defines};
+use crate::model::state::live::ObjectRef;
+use crate::model::value::invalid::Invalid;
+use crate::model::value::name::{Namespace, SetName};
 use crate::yaml::{self, Dialect, Reader};
 use files::File;
 

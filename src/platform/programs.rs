@@ -12,7 +12,10 @@ use std::process::{Command, Stdio};
 pub use helm::needs_download;
 
 use crate::input;
-use crate::model::{chart::Rendering, invalid::Invalid, mask};
+use crate::model::{
+    platform::chart::Rendering,
+    value::{invalid::Invalid, mask},
+};
 
 /// How many bytes of a program's complaint are shown.
 const SHOWN: u64 = 1000;

@@ -1,4 +1,4 @@
-//! Clients of the [servers](crate::model::server) in a cluster.
+//! Clients of the [servers](crate::model::platform::server) in a cluster.
 //!
 //! They connect from the node of a pod, which every NetworkPolicy allows. That needs neither an open port nor the API.
 
@@ -8,7 +8,7 @@ pub mod logs;
 pub mod metrics;
 pub mod proxy;
 
-use crate::model::{observe::Read, server::Server};
+use crate::model::{platform::server::Server, state::observe::Read};
 use crate::shell;
 
 pub use http::HttpError;

@@ -1,6 +1,6 @@
 //! The built-in playbook.
 
-use crate::model::component;
+use crate::model::platform::component;
 
 /// File names and contents, in reading order: the steps of `up`, and those that components need on hosts.
 pub fn files() -> Vec<(String, String)> {

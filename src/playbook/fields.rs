@@ -13,13 +13,15 @@ use crate::{
         toml::{Table, Value},
     },
     model::{
-        image::ImageRef,
-        invalid::Invalid,
-        mode::Mode,
-        package::{BaseUrl, KeyFingerprint, PackageName, PackageVersion},
-        path::AbsPath,
-        step::{Action, Assert, Directory, Package, Repository, Script, ServiceState, Unless},
-        timeout::Timeout,
+        run::step::{Action, Assert, Directory, Package, Repository, Script, ServiceState, Unless},
+        value::{
+            image::ImageRef,
+            invalid::Invalid,
+            mode::Mode,
+            package::{BaseUrl, KeyFingerprint, PackageName, PackageVersion},
+            path::AbsPath,
+            timeout::Timeout,
+        },
     },
 };
 

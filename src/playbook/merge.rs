@@ -12,7 +12,7 @@ use crate::{
         Problem, Problems, did_you_mean,
         toml::{At, Document, Table},
     },
-    model::step::StepId,
+    model::run::step::StepId,
 };
 
 /// Merges files, given as name and text.

@@ -2,8 +2,8 @@
 
 use super::{Given, Name, When};
 use crate::model::{
-    mode::Mode,
-    step::{Action, Assert, Directory, Package, Repository, Script, ServiceState, StepId, Unless},
+    run::step::{Action, Assert, Directory, Package, Repository, Script, ServiceState, StepId, Unless},
+    value::mode::Mode,
 };
 
 /// Ordered stages of steps.
@@ -55,7 +55,7 @@ pub struct Skipped {
     pub file: String,
 }
 
-/// [`crate::model::step::StepKind`] with unresolved values.
+/// [`crate::model::run::step::StepKind`] with unresolved values.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TemplateKind {
     File {

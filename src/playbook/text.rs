@@ -1,6 +1,6 @@
 //! Texts from playbooks, checked on input because they end up in shell scripts and configuration files.
 
-use crate::model::invalid::{Invalid, checked_text};
+use crate::model::value::invalid::{Invalid, checked_text};
 
 /// Name of a systemd unit, including its suffix.
 #[derive(Debug, Clone, PartialEq, Eq)]

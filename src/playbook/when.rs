@@ -8,11 +8,13 @@ use crate::{
         toml::{At, Table, Value},
     },
     model::{
-        cluster::{ClusterSpec, EndpointKind, NetworkKind, RuntimeKind},
-        component,
-        node::{NodeSpec, Role},
-        release::Minor,
-        step::Only,
+        kubernetes::release::Minor,
+        platform::component,
+        run::step::Only,
+        spec::{
+            cluster::{ClusterSpec, EndpointKind, NetworkKind, RuntimeKind},
+            node::{NodeSpec, Role},
+        },
     },
 };
 

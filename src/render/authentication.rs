@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::model::oidc::{ClaimMapping, OidcSpec};
+use crate::model::spec::oidc::{ClaimMapping, OidcSpec};
 
 /// The `AuthenticationConfiguration` for a provider.
 ///

@@ -3,7 +3,7 @@
 use base64::{Engine, prelude::BASE64_STANDARD};
 use serde_json::{Value, json};
 
-use crate::model::authorization::{AuthorizationSpec, OnFailure};
+use crate::model::spec::authorization::{AuthorizationSpec, OnFailure};
 
 /// The webhook is asked only if all of these are true. So it can neither stop the cluster nor lock out kbootstrap.
 const ASKED: [&str; 3] = [

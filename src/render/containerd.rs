@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::{HEADER, merge::merge};
-use crate::model::{
+use crate::model::spec::{
     cluster::ClusterSpec,
     mirror::{ImagesSpec, Mirror},
 };

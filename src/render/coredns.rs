@@ -3,9 +3,11 @@
 use serde_json::{Value, json};
 
 use crate::model::{
-    cluster::ClusterSpec,
-    coredns::{Resolver, Resources},
-    hex::sha256,
+    spec::{
+        cluster::ClusterSpec,
+        coredns::{Resolver, Resources},
+    },
+    value::hex::sha256,
 };
 
 /// Annotations of its pods, with a digest of what kbootstrap has set. When the inventory no longer sets it, it goes back to

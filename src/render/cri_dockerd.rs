@@ -1,7 +1,7 @@
 //! cri-dockerd, through which the kubelet uses Docker.
 
 use super::HEADER;
-use crate::model::cluster::{ClusterSpec, RuntimeKind};
+use crate::model::spec::cluster::{ClusterSpec, RuntimeKind};
 
 /// Its systemd unit. Not `cri-docker.service`, which belongs to its packages.
 pub const UNIT: &str = "cri-dockerd.service";

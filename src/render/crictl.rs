@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::{HEADER, document};
-use crate::model::cluster::{ClusterSpec, NodeSpec};
+use crate::model::spec::cluster::{ClusterSpec, NodeSpec};
 
 /// The file's path.
 pub const PATH: &str = "/etc/crictl.yaml";

@@ -2,8 +2,8 @@
 //! plan.
 
 use crate::model::{
-    encryption::{Key, KeyName},
-    secret::Secret,
+    spec::encryption::{Key, KeyName},
+    value::secret::Secret,
 };
 
 /// An entry in the file, in order.

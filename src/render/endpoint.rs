@@ -1,7 +1,7 @@
 //! The local endpoint: kbootstrap's own haproxy on every node, reached through the endpoint's name at 127.0.0.1.
 
-use crate::model::cluster::{API_SERVER_PORT, ClusterSpec};
-use crate::model::node::NodeSpec;
+use crate::model::spec::cluster::{API_SERVER_PORT, ClusterSpec};
+use crate::model::spec::node::NodeSpec;
 
 use super::HEADER;
 

@@ -1,8 +1,8 @@
 //! etcd as a systemd service: its unit and its start parameters.
 
-use crate::model::cluster::ClusterSpec;
-use crate::model::etcd::EtcdLayout;
-use crate::model::node::NodeSpec;
+use crate::model::spec::cluster::ClusterSpec;
+use crate::model::spec::etcd::EtcdLayout;
+use crate::model::spec::node::NodeSpec;
 use crate::shell;
 
 use super::HEADER;

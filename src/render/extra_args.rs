@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::model::version::KubeadmApi;
+use crate::model::kubernetes::version::KubeadmApi;
 
 /// Converts every `extraArgs` and `kubeletExtraArgs` in `value` to the format of `api`.
 ///

@@ -3,10 +3,10 @@
 use std::{fmt, net::IpAddr};
 
 use super::{HEADER, virtual_ip};
-use crate::model::cluster::{API_SERVER_PORT, ClusterSpec, KUBELET_PORT, NetworkKind};
-use crate::model::etcd::EtcdLayout;
-use crate::model::facts::Firewall;
-use crate::model::node::NodeSpec;
+use crate::model::spec::cluster::{API_SERVER_PORT, ClusterSpec, KUBELET_PORT, NetworkKind};
+use crate::model::spec::etcd::EtcdLayout;
+use crate::model::spec::node::NodeSpec;
+use crate::model::state::facts::Firewall;
 use crate::shell;
 
 /// The script that opens and closes the ports.

@@ -1,7 +1,7 @@
 //! The lines that every node has in `/etc/hosts`.
 
-use crate::model::cluster::{ClusterSpec, EndpointKind};
-use crate::model::node::NodeSpec;
+use crate::model::spec::cluster::{ClusterSpec, EndpointKind};
+use crate::model::spec::node::NodeSpec;
 
 /// The node's own name, and with the local proxy also the endpoint's.
 ///

@@ -1,7 +1,7 @@
 //! The cluster's identity, which is stored on every node and in the cluster.
 
 use super::HEADER;
-use crate::model::{facts::ClusterIdentity, format::Record};
+use crate::model::{format::Record, state::facts::ClusterIdentity};
 
 /// The file's path on a node.
 pub const PATH: &str = "/var/lib/kbootstrap/cluster.toml";

@@ -1,8 +1,8 @@
 //! The images that a node needs.
 
-use crate::model::cluster::ClusterSpec;
-use crate::model::image::{ImageRef, ImageRepository};
-use crate::model::node::NodeSpec;
+use crate::model::spec::cluster::ClusterSpec;
+use crate::model::spec::node::NodeSpec;
+use crate::model::value::image::{ImageRef, ImageRepository};
 use crate::render::{network, static_pods::Component};
 
 /// Tag of the image for the pods of the health check, which test DNS and connections.
@@ -81,7 +81,7 @@ pub fn registry_urls(spec: &ClusterSpec, node: &NodeSpec) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::cluster::NetworkKind;
+    use crate::model::spec::cluster::NetworkKind;
     use crate::render::sample;
 
     fn shown(spec: &ClusterSpec, node: usize) -> String {

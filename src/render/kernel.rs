@@ -1,8 +1,8 @@
 //! Kernel modules and parameters.
 
 use super::security;
-use crate::model::cluster::{ClusterSpec, NetworkKind};
-use crate::model::net::Family;
+use crate::model::spec::cluster::{ClusterSpec, NetworkKind};
+use crate::model::value::net::Family;
 
 /// All kernel modules that [`modules`] may name.
 pub const MODULES: [&str; 3] = ["overlay", "br_netfilter", "vxlan"];

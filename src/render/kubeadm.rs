@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value, json};
 
 use super::{extra_args, merge::merge, security, taints, yaml};
-use crate::model::cluster::{API_SERVER_PORT, ClusterSpec, EndpointKind};
-use crate::model::node::NodeSpec;
-use crate::model::op::NodeTaint;
-use crate::model::version::KubeadmApi;
+use crate::model::kubernetes::version::KubeadmApi;
+use crate::model::run::op::NodeTaint;
+use crate::model::spec::cluster::{API_SERVER_PORT, ClusterSpec, EndpointKind};
+use crate::model::spec::node::NodeSpec;
 pub use cluster::cluster;
 
 /// A placeholder for the bootstrap token. It is replaced on the node, so that plans contain no token.

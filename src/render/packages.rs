@@ -1,8 +1,8 @@
 //! The Debian packages of a node. Their names are the same in Debian 12 and Ubuntu.
 
 use super::HEADER;
-use crate::model::cluster::{ClusterSpec, EndpointKind, RuntimeKind, RuntimeSpec};
-use crate::model::step::Package;
+use crate::model::run::step::Package;
+use crate::model::spec::cluster::{ClusterSpec, EndpointKind, RuntimeKind, RuntimeSpec};
 
 /// Where Ubuntu's needrestart reads additional settings.
 pub const NEEDRESTART_PATH: &str = "/etc/needrestart/conf.d/kbootstrap.conf";
@@ -98,7 +98,7 @@ fn any(name: &str) -> Package {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{etcd::EtcdLayout, package::PackageName};
+    use crate::model::{spec::etcd::EtcdLayout, value::package::PackageName};
     use crate::render::{cri_dockerd, endpoint, sample};
 
     fn shown(packages: &[Package]) -> Vec<String> {

@@ -5,7 +5,7 @@ use std::fmt::Display;
 
 use super::HEADER;
 use crate::{
-    model::{
+    model::spec::{
         cluster::ClusterSpec,
         proxy::{NoProxy, ProxySpec},
     },

@@ -4,7 +4,7 @@
 //! Instead, sha256sum and awk compute HMAC-SHA256.
 
 use crate::{
-    model::{node::NodeSpec, s3::S3Spec},
+    model::{spec::node::NodeSpec, storage::s3::S3Spec},
     shell,
 };
 

@@ -2,13 +2,13 @@
 
 use std::net::IpAddr;
 
-use crate::model::ca::CaFile;
-use crate::model::cluster::ClusterSpec;
-use crate::model::name::{ClusterName, NodeName};
-use crate::model::net::Families;
-use crate::model::node::{NodeSpec, Role};
-use crate::model::oidc::{ClaimMapping, Issuer, NamePrefix, OidcSpec, TokenText};
-use crate::model::release::Release;
+use crate::model::kubernetes::release::Release;
+use crate::model::spec::ca::CaFile;
+use crate::model::spec::cluster::ClusterSpec;
+use crate::model::spec::node::{NodeSpec, Role};
+use crate::model::spec::oidc::{ClaimMapping, Issuer, NamePrefix, OidcSpec, TokenText};
+use crate::model::value::name::{ClusterName, NodeName};
+use crate::model::value::net::Families;
 
 /// Three control planes and two workers with default settings and Kubernetes 1.30.14.
 pub fn cluster() -> ClusterSpec {

@@ -9,10 +9,11 @@ use serde_json::json;
 use super::{HEADER, proxy, s3, snapshot};
 use crate::{
     model::{
-        backup::{AgeRecipient, ArchiveName, MANIFEST, PartName, SCHEMA, SIGNATURE, SIGNER, Schedule},
-        cluster::ClusterSpec,
-        node::NodeSpec,
-        s3::S3Spec,
+        spec::{cluster::ClusterSpec, node::NodeSpec},
+        storage::{
+            backup::{AgeRecipient, ArchiveName, MANIFEST, PartName, SCHEMA, SIGNATURE, SIGNER, Schedule},
+            s3::S3Spec,
+        },
     },
     shell,
 };

@@ -5,8 +5,8 @@ use serde_json::{Map, Value, json};
 
 use super::{HEADER, authentication, authorization, extra_args, merge::merge, yaml};
 use crate::model::{
-    cluster::{ClusterSpec, SecurityProfile},
-    hex::sha256,
+    spec::cluster::{ClusterSpec, SecurityProfile},
+    value::hex::sha256,
 };
 
 /// The folder of policies on a control plane.

@@ -3,11 +3,9 @@
 use super::{etcd, images, s3};
 use crate::{
     model::{
-        backup::{MANIFEST, SIGNATURE, SIGNER},
-        encryption,
-        etcd::EtcdLayout,
-        image::ImageRepository,
-        node::NodeSpec,
+        spec::{encryption, etcd::EtcdLayout, node::NodeSpec},
+        storage::backup::{MANIFEST, SIGNATURE, SIGNER},
+        value::image::ImageRepository,
     },
     shell,
 };

@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, net::SocketAddr};
 use serde_json::Value;
 
 use super::{extra_args, images, kubeadm};
-use crate::model::{
+use crate::model::spec::{
     cluster::{API_SERVER_PORT, ClusterSpec},
     etcd::EtcdLayout,
     node::NodeSpec,
@@ -258,7 +258,7 @@ mod tests {
         for version in ["1.30.14", "1.31.13"] {
             let plain = sample::of_version(version);
             let mut spec = plain.clone();
-            spec.encryption = Some(crate::model::encryption::EncryptionProvider::Secretbox);
+            spec.encryption = Some(crate::model::spec::encryption::EncryptionProvider::Secretbox);
             let of_server = |spec: &ClusterSpec| flags(spec, &spec.nodes[0], Component::ApiServer);
             let (mut with, without) = (of_server(&spec), of_server(&plain));
             with.retain(|flag, _| !without.contains_key(flag));

@@ -1,9 +1,9 @@
 //! The taints that a node registers with.
 
-use crate::model::cluster::{ClusterSpec, SecurityProfile};
-use crate::model::label::TaintEffect;
-use crate::model::node::NodeSpec;
-use crate::model::op::NodeTaint;
+use crate::model::run::op::NodeTaint;
+use crate::model::spec::cluster::{ClusterSpec, SecurityProfile};
+use crate::model::spec::label::TaintEffect;
+use crate::model::spec::node::NodeSpec;
 
 /// The taint that kubeadm sets on control planes.
 pub const CONTROL_PLANE: &str = "node-role.kubernetes.io/control-plane";
@@ -52,7 +52,7 @@ fn is_lasting(spec: &ClusterSpec, worker: &NodeSpec) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::node::Role;
+    use crate::model::spec::node::Role;
     use crate::render::sample;
 
     #[test]

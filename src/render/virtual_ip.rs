@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use super::HEADER;
-use crate::model::{
+use crate::model::spec::{
     cluster::{API_SERVER_PORT, ClusterSpec},
     node::NodeSpec,
 };

@@ -6,10 +6,11 @@
 use super::{HEADER, proxy, schedule};
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        node::NodeSpec,
-        s3::S3Spec,
-        volume::{Exception, PROVISIONER, VolumeBackups},
+        spec::{cluster::ClusterSpec, node::NodeSpec},
+        storage::{
+            s3::S3Spec,
+            volume::{Exception, PROVISIONER, VolumeBackups},
+        },
     },
     shell,
 };

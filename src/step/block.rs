@@ -3,9 +3,8 @@
 use super::{Context, diff, op};
 use crate::{
     model::{
-        observe::{ContentRead, FileSeen, Read},
-        plan::Verdict,
-        step::Block,
+        run::{plan::Verdict, step::Block},
+        state::observe::{ContentRead, FileSeen, Read},
     },
     shell,
 };

@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 
 use crate::{
     model::{
-        cluster::{ClusterSpec, NodeSpec},
-        facts::{ClusterIdentity, Facts},
-        live::{Cluster, Live, LiveNode},
-        name::NodeName,
-        observe::Seen,
-        step::{Content, LateFile},
+        run::step::{Content, LateFile},
+        spec::cluster::{ClusterSpec, NodeSpec},
+        state::{
+            facts::{ClusterIdentity, Facts},
+            live::{Cluster, Live, LiveNode},
+            observe::Seen,
+        },
+        value::name::NodeName,
     },
     render,
 };

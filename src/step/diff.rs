@@ -7,7 +7,7 @@ use std::{
 
 use similar::{ChangeTag, TextDiff};
 
-use crate::model::mask;
+use crate::model::value::mask;
 
 /// The maximum number of lines to show.
 const MOST: usize = 200;

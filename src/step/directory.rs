@@ -3,9 +3,8 @@
 use super::{Context, diff, op};
 use crate::{
     model::{
-        observe::{ContentRead, FileSeen, Read},
-        plan::Verdict,
-        step::Directory,
+        run::{plan::Verdict, step::Directory},
+        state::observe::{ContentRead, FileSeen, Read},
     },
     shell,
 };

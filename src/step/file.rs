@@ -3,10 +3,12 @@
 use super::{Context, diff, op, write};
 use crate::{
     model::{
-        hex::sha256,
-        observe::{ContentRead, FileSeen, Read},
-        plan::Verdict,
-        step::{Content, File, LateFile},
+        run::{
+            plan::Verdict,
+            step::{Content, File, LateFile},
+        },
+        state::observe::{ContentRead, FileSeen, Read},
+        value::hex::sha256,
     },
     shell::quote,
 };
@@ -78,7 +80,7 @@ fn removed(path: &str, there: &FileSeen) -> Verdict {
 }
 
 /// The op that writes the file. The script contains the content if it is known, otherwise a late input provides it.
-fn write_op(file: &File, wanted: Option<&str>) -> crate::model::op::Op {
+fn write_op(file: &File, wanted: Option<&str>) -> crate::model::run::op::Op {
     let (source, inputs) = match (&file.content, wanted) {
         (Content::Late(late), None) => (write::Source::Input(late.name()), vec![late.late()]),
         (_, text) => (write::Source::Text(text.unwrap_or_default()), Vec::new()),
@@ -132,7 +134,7 @@ fn foreign_identity(file: &File, context: &Context<'_>, there: Option<&[u8]>) ->
 mod tests {
     use super::*;
     use crate::{
-        model::{facts::ClusterIdentity, mode::Mode, op::Late},
+        model::{run::op::Late, state::facts::ClusterIdentity, value::mode::Mode},
         step::testing::{World, change, digest_of, reason, sh_with, text_file},
     };
 

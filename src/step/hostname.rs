@@ -3,8 +3,8 @@
 use super::{Context, op};
 use crate::{
     model::{
-        facts::Facts,
-        plan::{Change, Verdict},
+        run::plan::{Change, Verdict},
+        state::facts::Facts,
     },
     shell,
 };

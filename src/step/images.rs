@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::{Context, op};
 use crate::{
-    model::{observe::Read, plan::Verdict, runtime::RuntimeKind},
+    model::{run::plan::Verdict, spec::runtime::RuntimeKind, state::observe::Read},
     shell,
 };
 
@@ -58,7 +58,7 @@ fn script(images: &[&str], runtime: RuntimeKind) -> String {
 mod tests {
     use super::*;
     use crate::{
-        model::observe::CommandSeen,
+        model::state::observe::CommandSeen,
         step::testing::{World, change, programs, sh_with},
     };
 

@@ -3,10 +3,9 @@
 use super::{Context, diff, op, write};
 use crate::{
     model::{
-        hex::sha256,
-        mode::Mode,
-        observe::{ContentRead, Read},
-        plan::Verdict,
+        run::plan::Verdict,
+        state::observe::{ContentRead, Read},
+        value::{hex::sha256, mode::Mode},
     },
     shell,
 };

@@ -1,7 +1,7 @@
 //! Constructors for ops and verdicts.
 
 use crate::{
-    model::{
+    model::run::{
         op::{ClusterOp, Late, Op, Work},
         plan::{Change, Refusal, Verdict},
     },

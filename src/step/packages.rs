@@ -3,10 +3,12 @@
 use super::{Context, apt, diff, op, time};
 use crate::{
     model::{
-        observe::{PackageSeen, Read, Seen},
-        plan::{Change, Verdict},
-        step::{Package, PackageWish, Unless},
-        version::KubeVersion,
+        kubernetes::version::KubeVersion,
+        run::{
+            plan::{Change, Verdict},
+            step::{Package, PackageWish, Unless},
+        },
+        state::observe::{PackageSeen, Read, Seen},
     },
     shell::{self, words},
 };
@@ -180,7 +182,7 @@ fn install_script(install: &[String], hold: &[&str]) -> String {
 mod tests {
     use super::*;
     use crate::{
-        model::observe::CommandSeen,
+        model::state::observe::CommandSeen,
         step::{
             apt::testing::Machine,
             testing::{World, change, kinds, reason, script},
@@ -312,7 +314,8 @@ mod tests {
     #[test]
     fn patch_that_apt_has_installed_goes_back() {
         let mut world = crate::step::testing::World::live("w1");
-        let server = crate::model::live::PodSeen { image: "r/kube-apiserver:v1.30.14".into(), ..Default::default() };
+        let server =
+            crate::model::state::live::PodSeen { image: "r/kube-apiserver:v1.30.14".into(), ..Default::default() };
         world.live_mut().static_pods.insert(("cp1".parse().unwrap(), "kube-apiserver".into()), server);
         let package = Package { name: "kubelet".into(), version: Some("1.30.14-*".into()) };
         let wishes = [PackageWish { package, hold: true, unless: None }];

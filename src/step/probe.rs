@@ -7,7 +7,7 @@ pub use disk::{REMARK, begins_member};
 
 use super::{Context, op, repository};
 use crate::{
-    model::{plan::Verdict, step::Probe},
+    model::run::{plan::Verdict, step::Probe},
     render, shell,
 };
 
@@ -42,7 +42,7 @@ pub fn judge(probe: &Probe, context: &Context<'_>) -> Verdict {
 mod tests {
     use super::*;
     use crate::{
-        model::op::Work,
+        model::run::op::Work,
         step::testing::{World, programs, sh_with},
     };
 

@@ -7,11 +7,13 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use super::{Context, apt, diff, op, write};
 use crate::{
     model::{
-        hex::sha256,
-        observe::{ContentRead, FileSeen, Read, Seen},
-        plan::{Notice, Verdict},
-        step::Repository,
-        version::KubeVersion,
+        kubernetes::version::KubeVersion,
+        run::{
+            plan::{Notice, Verdict},
+            step::Repository,
+        },
+        state::observe::{ContentRead, FileSeen, Read, Seen},
+        value::hex::sha256,
     },
     shell,
 };

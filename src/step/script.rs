@@ -3,11 +3,13 @@
 use super::{Context, op};
 use crate::{
     model::{
-        mask,
-        observe::Read,
-        op::Finding,
-        plan::Verdict,
-        step::{Script, StepId},
+        run::{
+            op::Finding,
+            plan::Verdict,
+            step::{Script, StepId},
+        },
+        state::observe::Read,
+        value::mask,
     },
     render::proxy,
 };
@@ -37,7 +39,7 @@ pub fn judge(id: &StepId, title: &str, script: &Script, context: &Context<'_>) -
 mod tests {
     use super::*;
     use crate::{
-        model::observe::CommandSeen,
+        model::state::observe::CommandSeen,
         step::testing::{World, change, digest_of},
     };
 

@@ -4,10 +4,12 @@
 use super::{Context, op, write};
 use crate::{
     model::{
-        hex::sha256,
-        observe::{ContentRead, FileSeen, Read, UnitSeen},
-        plan::{Change, Verdict},
-        step::{Service, ServiceState, Watch},
+        run::{
+            plan::{Change, Verdict},
+            step::{Service, ServiceState, Watch},
+        },
+        state::observe::{ContentRead, FileSeen, Read, UnitSeen},
+        value::hex::sha256,
     },
     shell::{self, quote, words},
 };
@@ -187,7 +189,7 @@ fn run_script(service: &Service) -> String {
 mod tests {
     use super::*;
     use crate::{
-        model::step::Content,
+        model::run::step::Content,
         step::testing::{World, change, programs, script as text, sh_with},
     };
 

@@ -3,8 +3,8 @@
 use super::{Context, op, write};
 use crate::{
     model::{
-        observe::{ContentRead, Read},
-        plan::Verdict,
+        run::plan::Verdict,
+        state::observe::{ContentRead, Read},
     },
     shell,
 };

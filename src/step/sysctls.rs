@@ -3,12 +3,9 @@
 use super::{Context, diff, op, write};
 use crate::{
     model::{
-        hex::sha256,
-        mode::Mode,
-        observe::{ContentRead, Read},
-        op::Op,
-        plan::Verdict,
-        step::Sysctls,
+        run::{op::Op, plan::Verdict, step::Sysctls},
+        state::observe::{ContentRead, Read},
+        value::{hex::sha256, mode::Mode},
     },
     shell::{self, quote},
 };
@@ -134,7 +131,7 @@ fn set_op(set: &[(String, String)]) -> Op {
 mod tests {
     use super::*;
     use crate::{
-        model::observe::CommandSeen,
+        model::state::observe::CommandSeen,
         step::testing::{World, change, kinds, reason, script, sh},
     };
 
@@ -195,7 +192,7 @@ mod tests {
     #[test]
     fn missing_parameter_is_reported() {
         let op = set_op(&[("no.such".into(), "1".into())]);
-        let crate::model::op::Work::Node { script, .. } = op.work else { panic!() };
+        let crate::model::run::op::Work::Node { script, .. } = op.work else { panic!() };
         assert_eq!(sh(&script).unwrap_err(), "the kernel has no parameter no.such\n");
         assert_eq!(proc_path("net.ipv4.conf.eth0/1.rp_filter"), "/proc/sys/net/ipv4/conf/eth0.1/rp_filter");
         assert!(same("4096\t131072\t6291456", "4096 131072 6291456"));

@@ -10,16 +10,22 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use super::Context;
 use crate::{
     model::{
-        cluster::{ClusterSpec, NodeSpec, Role},
-        facts::{ClusterIdentity, Facts},
-        hex::sha256,
-        live::{Cluster, Live, LiveNode},
-        name::{ClusterName, NodeName},
-        observe::{CommandSeen, FileSeen, Seen},
-        op::Work,
-        plan::{Chain, Change, Item, Owner, Plan, Verdict},
-        release::Release,
-        step::StepId,
+        kubernetes::release::Release,
+        run::{
+            op::Work,
+            plan::{Chain, Change, Item, Owner, Plan, Verdict},
+            step::StepId,
+        },
+        spec::cluster::{ClusterSpec, NodeSpec, Role},
+        state::{
+            facts::{ClusterIdentity, Facts},
+            live::{Cluster, Live, LiveNode},
+            observe::{CommandSeen, FileSeen, Seen},
+        },
+        value::{
+            hex::sha256,
+            name::{ClusterName, NodeName},
+        },
     },
     shell::with_library,
 };
@@ -91,7 +97,7 @@ impl World {
     }
 
     /// What cp1's etcd reports.
-    pub fn etcd_mut(&mut self) -> &mut crate::model::facts::Etcd {
+    pub fn etcd_mut(&mut self) -> &mut crate::model::state::facts::Etcd {
         self.facts.values_mut().next().unwrap().kubernetes.etcd.as_mut().unwrap()
     }
 
@@ -117,14 +123,14 @@ impl World {
     }
 }
 
-fn etcd(spec: &ClusterSpec) -> crate::model::facts::Etcd {
-    let members = spec.control_planes().map(|node| crate::model::facts::EtcdMember {
+fn etcd(spec: &ClusterSpec) -> crate::model::state::facts::Etcd {
+    let members = spec.control_planes().map(|node| crate::model::state::facts::EtcdMember {
         id: node.name.to_string(),
         name: node.name.to_string(),
         peer_urls: vec![format!("https://{}:2380", node.node_ip())],
         learner: false,
     });
-    crate::model::facts::Etcd { members: members.collect(), ..Default::default() }
+    crate::model::state::facts::Etcd { members: members.collect(), ..Default::default() }
 }
 
 /// Makes these copies of a key available in the Kubernetes repository.

@@ -6,12 +6,13 @@ use super::{
 };
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        hex::sha256,
-        mode::Mode,
-        observe::UnitSeen,
-        plan::Verdict,
-        step::{Content, File, Service, ServiceState, Watch},
+        run::{
+            plan::Verdict,
+            step::{Content, File, Service, ServiceState, Watch},
+        },
+        spec::etcd::EtcdLayout,
+        state::observe::UnitSeen,
+        value::{hex::sha256, mode::Mode},
     },
     render::{crictl, endpoint, etcd, sample},
 };

@@ -4,11 +4,9 @@ use super::{Context, op, write};
 use crate::{
     facts::clock::DAEMONS,
     model::{
-        mode::Mode,
-        observe::{ContentRead, Read},
-        op::Op,
-        plan::Verdict,
-        step::Time,
+        run::{op::Op, plan::Verdict, step::Time},
+        state::observe::{ContentRead, Read},
+        value::mode::Mode,
     },
     shell,
 };
@@ -130,7 +128,7 @@ fn servers(time: &Time, daemon: &str, context: &Context<'_>) -> Result<Option<(V
 mod tests {
     use super::*;
     use crate::{
-        model::observe::{CommandSeen, PackageSeen, UnitSeen},
+        model::state::observe::{CommandSeen, PackageSeen, UnitSeen},
         step::testing::{World, change, kinds, programs, reason, script, sh, sh_with},
     };
 

@@ -1,7 +1,7 @@
 //! Writes files on a node atomically.
 
 use crate::{
-    model::mode::Mode,
+    model::value::mode::Mode,
     shell::{function, quote},
 };
 

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures::FutureExt;
 use tokio::sync::mpsc;
 
-use crate::model::{mode::Mode, ssh::SshTarget};
+use crate::model::{connection::ssh::SshTarget, value::mode::Mode};
 
 use super::stream::{self, Events};
 use super::{

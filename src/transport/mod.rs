@@ -21,7 +21,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 
-use crate::model::{mode::Mode, ssh::SshTarget};
+use crate::model::{connection::ssh::SshTarget, value::mode::Mode};
 
 pub use dial::{Dial, Stream};
 pub use error::{Cause, OutputStream, Stage, TransportError};

@@ -6,7 +6,7 @@ use std::{
 };
 
 use super::{Attempt, Connector, Effect};
-use crate::model::ssh::SshTarget;
+use crate::model::connection::ssh::SshTarget;
 
 /// Opens a connection to each node only once.
 pub struct Reuse {

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::{Connector, Dial, Effect, Stream, TransportError};
-use crate::model::ssh::SshTarget;
+use crate::model::connection::ssh::SshTarget;
 
 /// Each entry is a free session of a connection.
 type Idle = Arc<Mutex<Vec<Arc<dyn Effect>>>>;

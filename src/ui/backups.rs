@@ -8,8 +8,8 @@ use super::{Paint, indented, table};
 use crate::{
     backup::age,
     model::{
-        backup::{Kept, Schedule, moment_text},
-        name::NodeName,
+        storage::backup::{Kept, Schedule, moment_text},
+        value::name::NodeName,
     },
 };
 
@@ -85,7 +85,7 @@ pub fn backup_schedule(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::backup::{Archive, Failed, Good};
+    use crate::model::storage::backup::{Archive, Failed, Good};
 
     #[test]
     fn schedule_with_results() {

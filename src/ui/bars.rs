@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     engine::run::forecast::about,
-    model::{
+    model::run::{
         event::{Event, Outcome, Stamped},
         plan::{Owner, Plan},
     },
@@ -111,7 +111,7 @@ impl Bars {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{
+    use crate::model::run::{
         plan::{Chain, Change, Gate, Item, Verdict},
         step::StepId,
     };

@@ -1,7 +1,7 @@
 //! The cost of a cluster, as readable text and as CSV.
 
 use super::{Paint, table};
-use crate::model::price::Price;
+use crate::model::capacity::price::Price;
 use crate::plan::capacity::cost::{Advice, Cost, Row};
 
 /// More suggestions are only in JSON.

@@ -4,9 +4,11 @@ use std::fmt::Write;
 
 use super::{Paint, indented, table};
 use crate::model::{
-    facts::{Clock, Disk, Facts, Hardware, Identity, Kubernetes, ListeningPort, Os, Runs},
-    node::NodeSpec,
-    observe::Observation,
+    spec::node::NodeSpec,
+    state::{
+        facts::{Clock, Disk, Facts, Hardware, Identity, Kubernetes, ListeningPort, Os, Runs},
+        observe::Observation,
+    },
 };
 
 /// A paragraph per node: a heading, then a line per domain.
@@ -145,7 +147,7 @@ fn kubernetes(kubernetes: &Kubernetes) -> String {
 
 fn etcd(kubernetes: &Kubernetes) -> Option<String> {
     let etcd = kubernetes.etcd.as_ref()?;
-    let member = |member: &crate::model::facts::EtcdMember| {
+    let member = |member: &crate::model::state::facts::EtcdMember| {
         let name = if member.name.is_empty() { "(not started)" } else { &member.name };
         let leads = etcd.leader.as_ref() == Some(&member.id);
         format!("{name}{}{}", if member.learner { " (learner)" } else { "" }, if leads { " (leader)" } else { "" })
@@ -175,10 +177,12 @@ mod tests {
 
     use super::*;
     use crate::model::{
-        facts::{ClusterIdentity, Etcd, EtcdMember, Firewall, Link},
-        name::NodeName,
-        node::Role,
-        observe::Seen,
+        spec::node::Role,
+        state::{
+            facts::{ClusterIdentity, Etcd, EtcdMember, Firewall, Link},
+            observe::Seen,
+        },
+        value::name::NodeName,
     };
     use crate::ui::json::facts::Document;
 

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, fmt::Display};
 
 use super::{indented, seconds};
-use crate::model::{
+use crate::model::run::{
     event::{Event, Failure, Outcome, Stamped},
     plan::Plan,
 };

@@ -3,7 +3,7 @@
 use time::{OffsetDateTime, format_description::well_known::Rfc3339, macros::format_description};
 
 use super::{Paint, indented};
-use crate::model::server::LogRow;
+use crate::model::platform::server::LogRow;
 
 pub fn log_time(row: &LogRow) -> Option<OffsetDateTime> {
     OffsetDateTime::parse(row.get("_time")?, &Rfc3339).ok()

@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     engine::run::account::{Account, ChainAccount, Span},
-    model::event::{Failure, Outcome},
+    model::run::event::{Failure, Outcome},
 };
 
 /// Longer diffs are folded.
@@ -230,7 +230,7 @@ fn clock(seconds: f64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{
+    use crate::model::run::{
         event::{Event, Stamped},
         plan::Owner,
         step::StepId,

@@ -5,7 +5,7 @@ mod stages;
 use std::fmt::Write;
 
 use super::{Paint, counted, indented, print::verbatim};
-use crate::model::{
+use crate::model::run::{
     op::{Keys, Late},
     plan::{Chain, Item, Notice, Owner, Plan, Verdict},
 };
@@ -244,11 +244,12 @@ mod tests {
     use super::*;
     use crate::{
         model::{
-            live::Cluster,
-            node::{NodeSpec, Role},
-            observe::Observation,
-            plan::{Change, Refusal},
-            step::StepId,
+            run::{
+                plan::{Change, Refusal},
+                step::StepId,
+            },
+            spec::node::{NodeSpec, Role},
+            state::{live::Cluster, observe::Observation},
         },
         plan::{Input, build, expand},
         playbook,

@@ -1,7 +1,7 @@
 //! The catalogue of the platform as readable text.
 
 use super::table;
-use crate::{inventory::catalogue, model::component::Component};
+use crate::{inventory::catalogue, model::platform::component::Component};
 
 /// All components. `wanted` are those of the inventory.
 pub fn platform(wanted: &[Component]) -> String {

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use super::{Paint, indented, table};
-use crate::model::{
+use crate::model::run::{
     plan::{Item, Owner, Plan, Verdict},
     step::StepId,
 };
@@ -51,7 +51,7 @@ fn result(plan: &Plan, check: &StepId) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::plan::{Chain, Refusal};
+    use crate::model::run::plan::{Chain, Refusal};
 
     #[test]
     fn each_check_has_a_line_and_each_problem_a_paragraph() {

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::{Paint, lines, seconds};
 use crate::{
     engine::run::account::{Account, ChainAccount, Span},
-    model::{
+    model::run::{
         event::Outcome,
         plan::{Gate, Owner},
     },

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use crate::model::hex::sha256;
-use crate::model::scan::{Finding, Scan, Severity};
+use crate::model::platform::scan::{Finding, Scan, Severity};
+use crate::model::value::hex::sha256;
 
 /// The rule for images that couldn't be scanned.
 const NOT_SCANNED: &str = "not-scanned";
@@ -85,7 +85,7 @@ fn rank(severity: Severity) -> (&'static str, &'static str) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::scan::{Image, Scanned, Workload};
+    use crate::model::platform::scan::{Image, Scanned, Workload};
 
     /// Images with one finding each. Those without a severity weren't scanned.
     fn run(images: &[(&str, Option<&str>)]) -> Value {

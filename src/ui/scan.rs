@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Paint, counted, indented, table};
-use crate::model::scan::{Finding, Scan, Scanned, Severity};
+use crate::model::platform::scan::{Finding, Scan, Scanned, Severity};
 
 /// Workloads without findings or notes are only counted.
 pub fn scan(scan: &Scan, least: Severity, paint: Paint) -> String {

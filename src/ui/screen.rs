@@ -1,7 +1,7 @@
 //! Shows the events of a run while it is running.
 
 use super::{bars::Bars, lines::Titles, print};
-use crate::model::event::{Event, Stamped};
+use crate::model::run::event::{Event, Stamped};
 
 /// How events are shown.
 pub enum Screen {

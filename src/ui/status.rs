@@ -5,7 +5,7 @@ use serde::Serialize;
 use super::{Paint, counted, indented, print, table};
 use crate::{
     api::ops::Condition,
-    model::{plan::Notice, server::Alert},
+    model::{platform::server::Alert, run::plan::Notice},
 };
 
 /// The state of a node according to the cluster.

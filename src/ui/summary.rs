@@ -4,9 +4,11 @@ use std::fmt::Write;
 
 use super::{Paint, counted, report::word, seconds};
 use crate::model::{
-    cluster::ClusterSpec,
-    event::{Failure, Outcome},
-    plan::Owner,
+    run::{
+        event::{Failure, Outcome},
+        plan::Owner,
+    },
+    spec::cluster::ClusterSpec,
 };
 
 /// One line of the summary.

@@ -6,10 +6,12 @@ use serde::Serialize;
 
 use super::{Paint, table};
 use crate::model::{
-    backup::moment_text,
-    cluster::ClusterSpec,
-    name::NodeName,
-    volume::{Backing, Claim, Claims, Snapshot, Snapshots},
+    spec::cluster::ClusterSpec,
+    storage::{
+        backup::moment_text,
+        volume::{Backing, Claim, Claims, Snapshot, Snapshots},
+    },
+    value::name::NodeName,
 };
 
 /// A claim that exists, or has backups.

@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use serde_json::Number;
 
 use super::{DEEPEST, Dialect, Mapping, Reader, Value};
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// The parser's number for "no anchor".
 pub const UNNAMED: usize = 0;

@@ -8,7 +8,7 @@ use serde_json::{Deserializer, Number};
 use super::build::{Builder, UNNAMED};
 use super::split::Part;
 use super::{Document, Error, MOST_VALUES, Mapping, Reader, Value};
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// The text of each value in a stream.
 pub fn values(part: Part<'_>) -> Result<Vec<Part<'_>>, Error> {

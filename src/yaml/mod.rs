@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 
 pub use value::{Mapping, Value};
 
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// The most levels of lists and mappings. Large CustomResourceDefinitions have about 30.
 pub const DEEPEST: usize = 100;

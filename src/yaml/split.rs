@@ -4,7 +4,7 @@
 use std::iter;
 
 use super::Error;
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// A piece of a text.
 #[derive(Debug, Clone, Copy)]

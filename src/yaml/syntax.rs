@@ -8,7 +8,7 @@ use granit_parser::{ErrorKind, Event, Marker, Parser, ScalarStyle, ScanError, Ta
 use super::build::{Builder, too_deep};
 use super::split::Part;
 use super::{DEEPEST, Dialect, Document, Error, Mapping, Reader, Value, plain};
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// The most bytes that one reader parses a second time, after [`conform`].
 const MOST_REPEATED: usize = 16 << 20;

@@ -2,7 +2,7 @@
 
 use std::{env, fs};
 
-use kbootstrap::model::hex::sha256;
+use kbootstrap::model::value::hex::sha256;
 
 use crate::lab::{Lab, Shape};
 use crate::restore::Backup;

@@ -5,8 +5,8 @@ use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use kbootstrap::model::node::{NodeSpec, Role};
-use kbootstrap::model::s3::S3Spec;
+use kbootstrap::model::spec::node::{NodeSpec, Role};
+use kbootstrap::model::storage::s3::S3Spec;
 use kbootstrap::render::s3::{KEY_PATH, upload};
 use tempfile::TempDir;
 

@@ -189,7 +189,7 @@ fn invalid_arguments_are_refused() {
 
 #[test]
 fn impossible_stages_are_skipped_with_the_reason() {
-    let newest = kbootstrap::model::release::Release::latest().kubernetes;
+    let newest = kbootstrap::model::kubernetes::release::Release::latest().kubernetes;
     let test = Test::new(&SMALLEST.replace("v1.30.14", &newest.to_string()));
     let ran = test.run("", "--yes");
     ran.assert(0, "| node add | skipped: the inventory has no worker |");

@@ -152,7 +152,7 @@ fn some_crates_are_used_in_one_module() {
                 !source.code[..at].ends_with(|before: char| before.is_alphanumeric() || before == '_')
             });
             // An inventory's recipients are checked by the parser that later encrypts to them.
-            let checks_recipients = (name, source.path.as_str()) == ("age", "model/backup.rs");
+            let checks_recipients = (name, source.path.as_str()) == ("age", "model/storage/backup.rs");
             if named && !checks_recipients && !source.path.starts_with(place) {
                 wrong.push(format!("src/{} names {name}, which belongs in {place}", source.path));
             }

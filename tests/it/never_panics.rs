@@ -1,7 +1,7 @@
 //! For any inventory, the result is a cluster or a list of problems, never a panic.
 
 use kbootstrap::inventory::{Places, import, keys, parse};
-use kbootstrap::model::version::KubeVersion;
+use kbootstrap::model::kubernetes::version::KubeVersion;
 use kbootstrap::playbook;
 use proptest::prelude::*;
 

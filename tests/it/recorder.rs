@@ -6,7 +6,7 @@ use std::process::{Command, ExitStatus, Output};
 use kbootstrap::{
     api::Answer,
     inventory::{self, Places},
-    model::{
+    model::state::{
         live::Cluster,
         observe::{ContentRead, FileSeen, Observation, Read},
     },

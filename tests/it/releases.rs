@@ -11,7 +11,7 @@ use kbootstrap::{
     cli::Cli,
     error::ExitStatus,
     inventory::keys::KEYS,
-    model::{former, step::StepId},
+    model::{former, run::step::StepId},
     playbook::{self, Name, Playbook},
 };
 use serde_json::Value;
@@ -22,7 +22,8 @@ use crate::kbootstrap::{folder, run, run_in, run_with};
 const REMOVED: [&str; 2] = ["id renew.tokens", "id rotate.tokens"];
 
 /// Besides those in `ui/json`, these files have types that are printed or stored as JSON.
-const WITH_JSON: [&str; 4] = ["model/backup.rs", "model/event.rs", "model/facts.rs", "model/plan.rs"];
+const WITH_JSON: [&str; 4] =
+    ["model/storage/backup.rs", "model/run/event.rs", "model/state/facts.rs", "model/run/plan.rs"];
 
 /// The commands whose steps aren't in a playbook.
 const PLANS: [&str; 9] = ["convert", "encryption", "etcd", "remove", "renew", "reset", "restore", "rotate", "upgrade"];

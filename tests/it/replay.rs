@@ -5,9 +5,11 @@ use std::path::Path;
 
 use kbootstrap::{
     model::{
-        facts::Etcd,
-        observe::{Observation, facts},
-        plan::Owner,
+        run::plan::Owner,
+        state::{
+            facts::Etcd,
+            observe::{Observation, facts},
+        },
     },
     plan::check::check,
 };

@@ -4,7 +4,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;
 
 use bytes::Bytes;
-use kbootstrap::model::mode::Mode;
+use kbootstrap::model::value::mode::Mode;
 use kbootstrap::transport::{Dial, Limits, Script};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 

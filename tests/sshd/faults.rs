@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use kbootstrap::model::mode::Mode;
-use kbootstrap::model::ssh::{Keepalive, SshTarget};
+use kbootstrap::model::connection::ssh::{Keepalive, SshTarget};
+use kbootstrap::model::value::mode::Mode;
 use kbootstrap::transport::{Cause, Limits, Script, Stage};
 
 use crate::server::{Server, connect, refused, stdout_of};

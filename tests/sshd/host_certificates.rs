@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use kbootstrap::model::ssh::SshTarget;
+use kbootstrap::model::connection::ssh::SshTarget;
 use kbootstrap::transport::Cause;
 use tempfile::TempDir;
 

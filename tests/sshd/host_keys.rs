@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use kbootstrap::model::ssh::SshTarget;
+use kbootstrap::model::connection::ssh::SshTarget;
 use kbootstrap::transport::Cause;
 
 use crate::server::{Server, connect, keygen, refused, stdout_of};

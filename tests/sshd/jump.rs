@@ -5,8 +5,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use bytes::Bytes;
-use kbootstrap::model::mode::Mode;
-use kbootstrap::model::ssh::SshTarget;
+use kbootstrap::model::connection::ssh::SshTarget;
+use kbootstrap::model::value::mode::Mode;
 use kbootstrap::transport::ssh::SshConnector;
 use kbootstrap::transport::{Cause, Connector, Dial, Limits, Script};
 use tokio::io::AsyncReadExt;

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use kbootstrap::model::ssh::{Agent, SshTarget};
+use kbootstrap::model::connection::ssh::{Agent, SshTarget};
 use kbootstrap::transport::Cause;
 
 use crate::server::{Server, connect, keygen, refused, stdout_of};

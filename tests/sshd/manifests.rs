@@ -3,8 +3,8 @@
 use std::fs;
 
 use kbootstrap::model::{
-    live::ObjectRef,
-    manifest::{Manifest, Place},
+    platform::manifest::{Manifest, Place},
+    state::live::ObjectRef,
 };
 use serde_json::{Value, json};
 

@@ -8,7 +8,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use kbootstrap::model::ssh::{Agent, SshTarget};
+use kbootstrap::model::connection::ssh::{Agent, SshTarget};
 use kbootstrap::transport::ssh::SshConnector;
 use kbootstrap::transport::{Connector, Effect, Limits, Output, Script, TransportError};
 use tempfile::TempDir;

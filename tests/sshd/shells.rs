@@ -22,7 +22,7 @@ async fn login_shells_of_all_kinds() {
         let output = sh(&*node, "echo \"$0 it's \\$\" '!'; kill -s KILL $$").await;
         assert_eq!(output.stdout, b"sh it's $ !\n", "{shell}");
         assert!(matches!(&output.exit, Exit::Signal { name, .. } if name == "KILL"), "{shell}: {:?}", output.exit);
-        node.upload(user.home("a b").to_str().unwrap(), kbootstrap::model::mode::Mode::PRIVATE, "x".into())
+        node.upload(user.home("a b").to_str().unwrap(), kbootstrap::model::value::mode::Mode::PRIVATE, "x".into())
             .await
             .unwrap();
         seen.push(shell);

@@ -8,7 +8,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use kbootstrap::model::ssh::{SshTarget, Sudo};
+use kbootstrap::model::connection::ssh::{SshTarget, Sudo};
 use kbootstrap::transport::{Cause, Limits, Script};
 
 use crate::server::{Server, connect, sh, stdout_of};
@@ -100,7 +100,7 @@ async fn passwordless() {
     held.beat();
     assert_eq!(held.next_line().await.unwrap().as_deref(), Some("beat"));
     let path = server.path("by-sudo");
-    node.upload(path.to_str().unwrap(), kbootstrap::model::mode::Mode::PRIVATE, "x".into()).await.unwrap();
+    node.upload(path.to_str().unwrap(), kbootstrap::model::value::mode::Mode::PRIVATE, "x".into()).await.unwrap();
     assert_eq!(stdout_of(&*node, &format!("stat -c %U:%a {}", path.display())).await, "root:600\n");
 }
 

@@ -7,7 +7,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 
-use kbootstrap::model::ssh::SshTarget;
+use kbootstrap::model::connection::ssh::SshTarget;
 
 use crate::server::{Server, connect, stdout_of};
 

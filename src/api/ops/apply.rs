@@ -12,8 +12,8 @@ use super::{
     wait::{unready, wait},
     waiting::Waiting,
 };
-use crate::api::{KubeError, manifests};
-use crate::model::{kinds, live::ObjectRef, policies};
+use crate::api::{KubeError, platform::manifests};
+use crate::model::{kubernetes::kinds, platform::policies, state::live::ObjectRef};
 use crate::yaml::{Dialect, Reader};
 
 /// Time between two attempts.

@@ -5,9 +5,9 @@ use std::{collections::BTreeSet, fmt};
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::model::facts::Etcd;
-use crate::model::live::{Live, PodSeen};
-use crate::model::name::NodeName;
+use crate::model::state::facts::Etcd;
+use crate::model::state::live::{Live, PodSeen};
+use crate::model::value::name::NodeName;
 
 /// A condition and its result.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -184,8 +184,8 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::model::facts::EtcdMember;
-    use crate::model::live::{LiveNode, Rollout};
+    use crate::model::state::facts::EtcdMember;
+    use crate::model::state::live::{LiveNode, Rollout};
 
     fn name(text: &str) -> NodeName {
         NodeName::new(text).unwrap()

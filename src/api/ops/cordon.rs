@@ -4,10 +4,10 @@ use ::kube::api::{Api, DynamicObject, Patch, PatchParams};
 use serde_json::{Value, json};
 
 use super::{ActionError, session::Session};
-use crate::api::{FIELD_MANAGER, KubeError, view};
-use crate::model::drain::CORDONED;
-use crate::model::live::ObjectRef;
-use crate::model::name::NodeName;
+use crate::api::{FIELD_MANAGER, KubeError, state::view};
+use crate::model::kubernetes::drain::CORDONED;
+use crate::model::state::live::ObjectRef;
+use crate::model::value::name::NodeName;
 
 /// Cordons a node: it gets no new pods.
 pub(super) async fn cordon(session: &Session, node: &NodeName) -> Result<Vec<String>, ActionError> {

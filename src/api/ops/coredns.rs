@@ -8,10 +8,10 @@ use ::kube::api::{Api, DeleteParams};
 use tokio::time::{Instant, timeout_at};
 
 use super::{ActionError, session::Session, waiting::Waiting};
-use crate::api::partial::Pod;
-use crate::api::watch::Watch;
+use crate::api::state::partial::Pod;
+use crate::api::state::watch::Watch;
 use crate::api::{KubeError, SYSTEM, view};
-use crate::model::live::{Live, PodSeen};
+use crate::model::state::live::{Live, PodSeen};
 
 /// How many times a replica is moved before giving up: another pod may take its place each time.
 const MOVES: usize = 3;
@@ -125,9 +125,9 @@ async fn delete(session: &Session, pod: &str) -> Result<(), KubeError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::live::{LiveNode, Rollout};
-    use crate::model::name::NodeName;
-    use crate::model::op::NodeTaint;
+    use crate::model::run::op::NodeTaint;
+    use crate::model::state::live::{LiveNode, Rollout};
+    use crate::model::value::name::NodeName;
 
     fn live(nodes: &[(&str, bool)], pods: &[(&str, Option<&str>, bool, &str)]) -> Live {
         Live {

@@ -10,9 +10,12 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::{ActionError, apply::rank, session::Session, wait::wait, waiting::Waiting};
-use crate::api::view::dynamic_with;
-use crate::api::{KubeError, prune, served::served};
-use crate::model::live::ObjectRef;
+use crate::api::state::view::dynamic_with;
+use crate::api::{
+    KubeError,
+    platform::{prune, served::served},
+};
+use crate::model::state::live::ObjectRef;
 
 /// Deletes objects in the reverse order of applying them, and waits for each group: a controller may have to clean up after its
 /// objects.

@@ -12,7 +12,7 @@ use futures::future::join_all;
 
 use super::ActionError;
 use crate::exec::Link;
-use crate::model::name::NodeName;
+use crate::model::value::name::NodeName;
 use crate::render::endpoint::{ADMIN_SOCKET, BACKEND};
 use crate::render::virtual_ip;
 use crate::shell::{self, wrap};
@@ -92,7 +92,7 @@ fn script(server: Option<&NodeName>) -> String {
 mod tests {
     use super::*;
     use crate::{
-        model::ssh::SshTarget,
+        model::connection::ssh::SshTarget,
         step::testing::{programs, sh_with},
         transport::{
             Cause,

@@ -14,11 +14,11 @@ use futures::{FutureExt, StreamExt};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{ActionError, controllers, cordon, session::Session, waiting::Waiting};
-use crate::api::admission::{dead_webhooks, refused_pods};
-use crate::api::partial::Pod;
+use crate::api::maintenance::admission::{dead_webhooks, refused_pods};
+use crate::api::state::partial::Pod;
 use crate::api::{KubeError, node_pods};
-use crate::model::drain::{DrainPolicy, Fate, NodePod, OnBlocked};
-use crate::model::{name::NodeName, policies::ALLOW_IMAGES};
+use crate::model::kubernetes::drain::{DrainPolicy, Fate, NodePod, OnBlocked};
+use crate::model::{platform::policies::ALLOW_IMAGES, value::name::NodeName};
 
 /// Retry a refused eviction after this time, or earlier if a pod of the node changes.
 const RETRY: Duration = Duration::from_secs(2);

@@ -8,11 +8,11 @@ use zeroize::Zeroizing;
 
 use super::{ActionError, Actions, LateContent, os_rng};
 use crate::api::Link;
-use crate::model::encryption::{Key, KeyName, PATH};
-use crate::model::hex::sha256;
-use crate::model::name::NodeName;
-use crate::model::op::Keys;
-use crate::model::secret::Secret;
+use crate::model::run::op::Keys;
+use crate::model::spec::encryption::{Key, KeyName, PATH};
+use crate::model::value::hex::sha256;
+use crate::model::value::name::NodeName;
+use crate::model::value::secret::Secret;
 use crate::render::encryption::{Provider, parse, text};
 use crate::shell::wrap;
 use crate::transport::{Limits, Script};
@@ -171,7 +171,7 @@ mod tests {
     use rand::{SeedableRng, rngs::StdRng};
 
     use super::*;
-    use crate::model::encryption::Shape;
+    use crate::model::spec::encryption::Shape;
 
     fn key(generation: u32) -> Key {
         make(generation, &mut StdRng::seed_from_u64(generation.into()))

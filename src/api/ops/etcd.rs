@@ -7,9 +7,9 @@ use tokio::time::{Instant, sleep};
 use super::{ActionError, session::Session};
 use crate::facts::control_plane;
 use crate::facts::section::Section;
-use crate::model::etcd::{EtcdLayout, Voters};
-use crate::model::facts::{Etcd, EtcdMember};
-use crate::model::name::NodeName;
+use crate::model::spec::etcd::{EtcdLayout, Voters};
+use crate::model::state::facts::{Etcd, EtcdMember};
+use crate::model::value::name::NodeName;
 use crate::shell::{quote, with_library, wrap};
 use crate::transport::{Limits, Script};
 

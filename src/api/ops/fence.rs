@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{ActionError, session::Session};
 use crate::api::{FIELD_MANAGER, KubeError};
-use crate::model::{drain::OUT_OF_SERVICE, name::NodeName};
+use crate::model::{kubernetes::drain::OUT_OF_SERVICE, value::name::NodeName};
 
 pub(super) async fn set(session: &Session, node: &NodeName, is_off: bool) -> Result<Vec<String>, ActionError> {
     let what = format!("change the taints of {node}");

@@ -7,10 +7,10 @@ use zeroize::Zeroizing;
 
 use super::ActionError;
 use crate::api::Link;
-use crate::model::etcd::EtcdLayout;
-use crate::model::facts::ClusterIdentity;
-use crate::model::name::NodeName;
-use crate::model::secret::Secret;
+use crate::model::spec::etcd::EtcdLayout;
+use crate::model::state::facts::ClusterIdentity;
+use crate::model::value::name::NodeName;
+use crate::model::value::secret::Secret;
 use crate::node::rotate;
 use crate::pki::{SharedFile, SharedPath};
 use crate::render::identity::PATH as IDENTITY;

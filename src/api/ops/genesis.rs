@@ -4,9 +4,9 @@ use rand::CryptoRng;
 use time::OffsetDateTime;
 
 use super::{ActionError, found::Found};
-use crate::model::facts::ClusterIdentity;
-use crate::model::hex::Hex;
-use crate::model::name::{ClusterName, NodeName};
+use crate::model::state::facts::ClusterIdentity;
+use crate::model::value::hex::Hex;
+use crate::model::value::name::{ClusterName, NodeName};
 use crate::pki::{Ca, PkiError, SharedFile, SharedPki, bundle};
 
 /// CAs and identity of one cluster. They belong together: the identity includes the CA's digest.
@@ -147,7 +147,7 @@ mod tests {
         let mut files = found();
         let crt = files.pki.iter_mut().find(|file| file.path == SharedPath::CaCrt).unwrap();
         let both = format!("{}{}", crt.content.expose(), other.pki.kubernetes.certificate);
-        crt.content = crate::model::secret::Secret::new(both);
+        crt.content = crate::model::value::secret::Secret::new(both);
         assert!(Genesis::take(&cp1, files, Some(&other.identity), now()).is_ok());
     }
 }

@@ -13,10 +13,10 @@ use super::{
     session::Session,
     waiting::Waiting,
 };
-use crate::api::view::{self, TESTED_MAP};
-use crate::api::watch::Watch;
+use crate::api::state::view::{self, TESTED_MAP};
+use crate::api::state::watch::Watch;
 use crate::api::{KubeError, SYSTEM};
-use crate::model::{facts::Etcd, name::NodeName};
+use crate::model::{state::facts::Etcd, value::name::NodeName};
 
 /// Waits until every condition holds, and returns each with what was found.
 pub(super) async fn run(

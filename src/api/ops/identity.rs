@@ -5,8 +5,8 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::json;
 
 use super::{ActionError, session::Session};
-use crate::api::{FIELD_MANAGER, IDENTITY_KEY, IDENTITY_MAP, KubeError, SYSTEM, view};
-use crate::model::facts::ClusterIdentity;
+use crate::api::{FIELD_MANAGER, IDENTITY_KEY, IDENTITY_MAP, KubeError, SYSTEM, state::view};
+use crate::model::state::facts::ClusterIdentity;
 use crate::render::identity;
 
 /// Writes the identity, unless the cluster has another one.

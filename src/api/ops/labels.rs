@@ -4,12 +4,12 @@ use ::kube::api::{Api, DynamicObject, Patch, PatchParams};
 use serde_json::{Map, Value, json};
 
 use super::{ActionError, session::Session};
-use crate::api::{FIELD_MANAGER, KubeError, view};
-use crate::model::live::{OWNED_LABELS, OWNED_TAINTS, ObjectRef};
-use crate::model::name::NodeName;
-use crate::model::op::NodeTaint;
+use crate::api::{FIELD_MANAGER, KubeError, state::view};
+use crate::model::run::op::NodeTaint;
+use crate::model::state::live::{OWNED_LABELS, OWNED_TAINTS, ObjectRef};
+use crate::model::value::name::NodeName;
 
-/// Sets a node's labels and taints as [`ClusterOp::PatchNode`](crate::model::op::ClusterOp) says.
+/// Sets a node's labels and taints as [`ClusterOp::PatchNode`](crate::model::run::op::ClusterOp) says.
 pub(super) async fn patch(
     session: &Session,
     node: &NodeName,

@@ -6,9 +6,13 @@ use time::OffsetDateTime;
 
 use super::{ActionError, Actions, found, genesis::Genesis, os_rng, token};
 use crate::{
-    api::view,
+    api::state::view,
     inventory::credentials,
-    model::{facts::ClusterIdentity, name::NodeName, op::Late, secret::Secret},
+    model::{
+        run::op::Late,
+        state::facts::ClusterIdentity,
+        value::{name::NodeName, secret::Secret},
+    },
     pki::{Ca, Leaf, Pair, SharedFile, SharedPath, SharedPki, issue},
     render,
 };
@@ -233,9 +237,9 @@ mod tests {
     use super::*;
     use crate::api::Route;
     use crate::api::ops::Setup;
-    use crate::model::name::{ClusterName, Host};
-    use crate::model::node::{NodeSpec, Role};
-    use crate::model::ssh::SshTarget;
+    use crate::model::connection::ssh::SshTarget;
+    use crate::model::spec::node::{NodeSpec, Role};
+    use crate::model::value::name::{ClusterName, Host};
     use crate::transport::fake::{FakeConnector, FakeNode, says};
 
     fn name(text: &str) -> NodeName {

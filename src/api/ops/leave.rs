@@ -4,8 +4,8 @@ use ::kube::api::{Api, DeleteParams};
 
 use super::{ActionError, session::Session};
 use crate::api::KubeError;
-use crate::api::partial::Node;
-use crate::model::name::NodeName;
+use crate::api::state::partial::Node;
+use crate::model::value::name::NodeName;
 
 /// Deletes a Node object if it belongs to this machine. It's fine if it no longer exists.
 pub(super) async fn delete_node(

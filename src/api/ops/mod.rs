@@ -46,15 +46,15 @@ pub use error::ActionError;
 pub use late::LateContent;
 pub use waiting::Tell;
 
-use crate::api::{AdminConf, KubeError, Link, Route, boots};
-use crate::model::facts::ClusterIdentity;
-use crate::model::faults::Excused;
-use crate::model::mirror::ImagesSpec;
-use crate::model::name::{ClusterName, NodeName};
-use crate::model::node::NodeSpec;
-use crate::model::op::ClusterOp;
-use crate::model::secret::Secret;
-use crate::model::volume::KeyFiles;
+use crate::api::{AdminConf, KubeError, Link, Route, maintenance::boots};
+use crate::model::run::op::ClusterOp;
+use crate::model::spec::mirror::ImagesSpec;
+use crate::model::spec::node::NodeSpec;
+use crate::model::state::facts::ClusterIdentity;
+use crate::model::state::faults::Excused;
+use crate::model::storage::volume::KeyFiles;
+use crate::model::value::name::{ClusterName, NodeName};
+use crate::model::value::secret::Secret;
 use crate::pki::SharedFile;
 use crate::transport::Connector;
 use genesis::Genesis;
@@ -210,7 +210,7 @@ fn os_rng() -> UnwrapErr<OsRng> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::op::Late;
+    use crate::model::run::op::Late;
 
     /// Chains run as separate tasks, so their futures must be `Send`.
     #[expect(dead_code)]

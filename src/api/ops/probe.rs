@@ -14,12 +14,12 @@ use tokio::time::{Instant, timeout_at};
 
 use super::condition::Condition;
 use super::session::Session;
-use crate::api::partial::Pod;
-use crate::api::{FIELD_MANAGER, KubeError, view};
-use crate::model::drain::HEALTH_CHECK_NAMESPACE;
+use crate::api::state::partial::Pod;
+use crate::api::{FIELD_MANAGER, KubeError, state::view};
 use crate::model::former;
-use crate::model::live::ObjectRef;
-use crate::model::name::NodeName;
+use crate::model::kubernetes::drain::HEALTH_CHECK_NAMESPACE;
+use crate::model::state::live::ObjectRef;
+use crate::model::value::name::NodeName;
 use crate::render::test_pod;
 
 /// The label of a probe's pods and Service, with its id. Earlier releases put it on their namespaces.

@@ -11,12 +11,12 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::{ActionError, session::Session};
-use crate::api::rotation::{
+use crate::api::maintenance::rotation::{
     CLIENTS_KEY, CLUSTER_INFO, CLUSTER_INFO_KEY, EXTENSIONS, FRONT_PROXY_KEY, PUBLIC, RECORD, RECORD_KEY, map,
     trusting_objects,
 };
 use crate::api::{KubeError, SYSTEM, trusting};
-use crate::model::rotation::{Trusting, Workload};
+use crate::model::state::rotation::{Trusting, Workload};
 use crate::pki::trusts_the_same;
 use crate::render::yaml;
 

@@ -9,8 +9,8 @@ use tokio::time::Instant;
 
 use super::{ActionError, encryption::writing, etcd, session::Session};
 use crate::api::KubeError;
-use crate::model::encryption::{KeyName, VALUE_PREFIX};
-use crate::model::name::NodeName;
+use crate::model::spec::encryption::{KeyName, VALUE_PREFIX};
+use crate::model::value::name::NodeName;
 
 /// Secrets per page, from the API and from etcd. One Secret can have 1 MiB.
 const PAGE: u32 = 100;

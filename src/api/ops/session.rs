@@ -9,8 +9,8 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};
 
 use crate::api::{AdminConf, KubeError, Link, client};
-use crate::model::name::NodeName;
-use crate::model::secret::Secret;
+use crate::model::value::name::NodeName;
+use crate::model::value::secret::Secret;
 use crate::shell::wrap;
 use crate::transport::{Limits, Script};
 
@@ -119,7 +119,7 @@ async fn fetch(link: &Link) -> Result<AdminConf, KubeError> {
 mod tests {
     use super::*;
     use crate::api::Route;
-    use crate::model::ssh::SshTarget;
+    use crate::model::connection::ssh::SshTarget;
     use crate::transport::fake::{FakeConnector, FakeNode, fails, says};
 
     fn session(nodes: [FakeNode; 2]) -> Session {

@@ -14,9 +14,13 @@ use super::{
     wait::{unready, wait},
     waiting::Waiting,
 };
-use crate::api::{KubeError, manifests, prune, view};
-use crate::model::live::{Identity, ObjectRef};
-use crate::model::manifest::{Record, SetChange};
+use crate::api::{
+    KubeError,
+    platform::{manifests, prune},
+    state::view,
+};
+use crate::model::platform::manifest::{Record, SetChange};
+use crate::model::state::live::{Identity, ObjectRef};
 
 /// Applies, deletes, and waits until the set is ready.
 pub(super) async fn apply(

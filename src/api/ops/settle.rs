@@ -16,15 +16,15 @@ use super::{
     session::Session,
     waiting::Waiting,
 };
-use crate::api::partial::{Node, Pod};
-use crate::api::{KubeError, rolling};
+use crate::api::state::partial::{Node, Pod};
+use crate::api::{KubeError, maintenance::rolling};
 use crate::facts::boot::BOOT_ID;
 use crate::facts::control_plane;
 use crate::facts::section::Section;
-use crate::model::facts::Etcd;
-use crate::model::live::{LiveNode, PodSeen};
-use crate::model::rolling::{HealthSource, Settle};
-use crate::model::version::KubeVersion;
+use crate::model::kubernetes::version::KubeVersion;
+use crate::model::state::facts::Etcd;
+use crate::model::state::live::{LiveNode, PodSeen};
+use crate::model::state::rolling::{HealthSource, Settle};
 use crate::shell::wrap;
 use crate::transport::{Limits, Output, Script};
 

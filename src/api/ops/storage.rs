@@ -7,8 +7,8 @@ use ::kube::{Client, ResourceExt};
 use tokio::time::{Instant, sleep};
 
 use super::{ActionError, session::Session, waiting::Waiting};
-use crate::api::{KubeError, view::each};
-use crate::model::wait::Wait;
+use crate::api::{KubeError, state::view::each};
+use crate::model::spec::wait::Wait;
 
 const PAUSE: Duration = Duration::from_secs(5);
 /// How many objects an error lists.

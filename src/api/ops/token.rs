@@ -5,8 +5,8 @@ use k8s_openapi::api::core::v1::Secret as SecretObject;
 use rand::RngCore;
 
 use super::{ActionError, session::Session};
-use crate::api::{KubeError, SYSTEM, view};
-use crate::model::secret::Secret;
+use crate::api::{KubeError, SYSTEM, state::view};
+use crate::model::value::secret::Secret;
 
 /// A public id of 6 characters and a secret of 16: `abcdef.0123456789abcdef`.
 pub(super) fn generate(rng: &mut impl RngCore) -> Secret<String> {

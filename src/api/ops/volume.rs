@@ -6,10 +6,10 @@ use k8s_openapi::api::core::v1::{Node, PersistentVolume, PersistentVolumeClaim};
 use serde_json::json;
 
 use super::{ActionError, session::Session};
-use crate::api::claims::{PROVISIONED_BY, local};
+use crate::api::storage::claims::{PROVISIONED_BY, local};
 use crate::api::{FIELD_MANAGER, KubeError};
-use crate::model::placement::HOSTNAME;
-use crate::model::volume::{Claim, PROVISIONER, Volume};
+use crate::model::kubernetes::placement::HOSTNAME;
+use crate::model::storage::volume::{Claim, PROVISIONER, Volume};
 
 pub(super) async fn place(session: &Session, claim: &Claim, volume: &Volume) -> Result<Vec<String>, ActionError> {
     let what = format!("create the volume of {claim}");

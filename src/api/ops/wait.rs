@@ -7,8 +7,8 @@ use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use super::{ActionError, session::Session, waiting::Waiting};
-use crate::api::manifests;
-use crate::model::live::ObjectRef;
+use crate::api::platform::manifests;
+use crate::model::state::live::ObjectRef;
 
 /// Time between two checks.
 const PAUSE: Duration = Duration::from_secs(1);

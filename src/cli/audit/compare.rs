@@ -7,9 +7,8 @@ use serde_json::Value;
 use super::checks::{CHECKS, CONFIG, Check, Place, Wanted};
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        node::NodeSpec,
-        observe::{ContentRead, FileSeen, Read, Seen},
+        spec::{cluster::ClusterSpec, node::NodeSpec},
+        state::observe::{ContentRead, FileSeen, Read, Seen},
     },
     render::{
         etcd::UNIT_PATH,

@@ -9,9 +9,9 @@ use crate::{
     error::Error,
     inventory::{Draft, NewNode},
     model::{
-        name::Host,
-        node::{NodeSpec, Role},
-        observe::{Observation, Seen},
+        spec::node::{NodeSpec, Role},
+        state::observe::{Observation, Seen},
+        value::name::Host,
     },
     plan::capacity::autoscale::Move,
 };

@@ -15,7 +15,12 @@ use crate::{
     },
     error::{Error, ExitStatus},
     inventory::{Draft, NewNode},
-    model::{cluster::ClusterSpec, facts::ClusterIdentity, ledger::Ledger, load::Load, name::NodeName, pool::Source},
+    model::{
+        capacity::{ledger::Ledger, load::Load, pool::Source},
+        spec::cluster::ClusterSpec,
+        state::facts::ClusterIdentity,
+        value::name::NodeName,
+    },
     plan::{
         capacity::{
             autoscale::{self, Move},

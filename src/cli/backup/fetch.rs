@@ -11,8 +11,8 @@ use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
     model::{
-        backup::{Archive, ArchiveName, Kept},
-        name::NodeName,
+        storage::backup::{Archive, ArchiveName, Kept},
+        value::name::NodeName,
     },
     ui,
 };

@@ -10,8 +10,8 @@ use crate::{
     engine::{Failure, workflows::schedule},
     error::{Error, ExitStatus},
     model::{
-        backup::{self as wanted, Calendar},
-        cluster::ClusterSpec,
+        spec::cluster::ClusterSpec,
+        storage::backup::{self as wanted, Calendar},
     },
     ui,
 };

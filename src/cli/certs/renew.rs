@@ -11,13 +11,13 @@ use crate::{
     engine::{Change, Desired, Failure, Needs, Rules, Survey, Workflow},
     error::ExitStatus,
     model::{
-        live::Cluster,
-        name::NodeName,
-        node::NodeSpec,
-        observe::Observation,
-        plan::{Chain, Item, Owner, Plan, Refusal, Verdict},
-        step::{Only, Script, Step, StepId, StepKind},
-        timeout::Timeout,
+        run::{
+            plan::{Chain, Item, Owner, Plan, Refusal, Verdict},
+            step::{Only, Script, Step, StepId, StepKind},
+        },
+        spec::node::NodeSpec,
+        state::{live::Cluster, observe::Observation},
+        value::{name::NodeName, timeout::Timeout},
     },
     node::certificates::{ASKED, script},
     plan::renew,
@@ -122,7 +122,7 @@ fn unknown_kubelets(desired: &Desired, survey: &Survey) -> BTreeSet<NodeName> {
 mod tests {
     use super::*;
     use crate::{
-        model::observe::{CommandSeen, Seen},
+        model::state::observe::{CommandSeen, Seen},
         pki::SharedPki,
     };
 

@@ -10,7 +10,7 @@ use crate::{
     engine::Failure,
     error::ExitStatus,
     gather::{self, Ask, Target},
-    model::{etcd::EtcdLayout, invalid::Invalid, observe::Observation},
+    model::{spec::etcd::EtcdLayout, state::observe::Observation, value::invalid::Invalid},
     node::certificates::{self, ASKED},
     ui::{self, CertificateRow},
 };

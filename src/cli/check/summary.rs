@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use crate::{
     model::{
-        access::SshSettings,
-        cluster::{ClusterSpec, EndpointKind, NodeSpec},
-        live::Cluster,
+        connection::access::SshSettings,
+        spec::cluster::{ClusterSpec, EndpointKind, NodeSpec},
+        state::live::Cluster,
     },
     plan::layout,
     ui::Paint,
@@ -23,7 +23,7 @@ pub fn of(spec: &ClusterSpec, paint: Paint) -> String {
         field("runtime", &runtime(spec)),
         field("etcd", &etcd(spec)),
     ];
-    if spec.image_repository != crate::model::image::ImageRepository::default() {
+    if spec.image_repository != crate::model::value::image::ImageRepository::default() {
         lines.push(field("images", spec.image_repository.as_str()));
     }
     if spec.encryption.is_some() {

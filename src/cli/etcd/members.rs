@@ -7,7 +7,7 @@ use crate::{
     cli::{Format, Machines, Output, control_planes::ControlPlanes},
     engine::Failure,
     error::{Error, ExitStatus},
-    model::observe::Observation,
+    model::state::observe::Observation,
     ui,
 };
 

@@ -6,7 +6,7 @@ use crate::{
     cli::{Machines, Output, changing::Changing, prepare},
     engine::{Failure, workflows::recover},
     error::ExitStatus,
-    model::name::NodeName,
+    model::value::name::NodeName,
     plan::recover::Terms,
 };
 

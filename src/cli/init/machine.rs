@@ -2,7 +2,10 @@
 
 use std::str::FromStr;
 
-use crate::model::{access::UserName, invalid::Invalid, name::Host};
+use crate::model::{
+    connection::access::UserName,
+    value::{invalid::Invalid, name::Host},
+};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Machine {

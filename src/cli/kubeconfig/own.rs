@@ -17,8 +17,8 @@ use crate::{
     error::Error,
     input,
     model::{
-        cluster::ClusterSpec,
-        name::{ClusterName, NodeName},
+        spec::cluster::ClusterSpec,
+        value::name::{ClusterName, NodeName},
     },
 };
 
@@ -141,7 +141,7 @@ fn explained(why: &MergeError, name: &str) -> (String, String) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::secret::Secret;
+    use crate::model::value::secret::Secret;
 
     /// A context with the cluster's name would lead to the other cluster.
     #[test]

@@ -9,8 +9,8 @@ use crate::{
     api::Way,
     cli::Output,
     model::{
-        cluster::{API_SERVER_PORT, ClusterSpec, EndpointKind},
-        name::{Host, NodeName},
+        spec::cluster::{API_SERVER_PORT, ClusterSpec, EndpointKind},
+        value::name::{Host, NodeName},
     },
 };
 

@@ -10,11 +10,15 @@ use crate::{
     error::{Error, ExitStatus},
     inventory::NewNode,
     model::{
-        cluster::{ClusterSpec, Role},
-        label::LabelValue,
-        name::{Host, NodeName},
-        net::Families,
-        node::NodeSpec,
+        spec::{
+            cluster::{ClusterSpec, Role},
+            label::LabelValue,
+            node::NodeSpec,
+        },
+        value::{
+            name::{Host, NodeName},
+            net::Families,
+        },
     },
 };
 

@@ -6,7 +6,7 @@ use crate::{
     cli::{Machines, Output, changing::Changing, prepare},
     engine::{Failure, workflows::fence},
     error::ExitStatus,
-    model::name::NodeName,
+    model::value::name::NodeName,
 };
 
 /// Move the pods and shared volumes of a node that is powered off

@@ -6,7 +6,7 @@ use crate::{
     cli::{Machines, Output, changing::Changing, drain::DrainOptions, prepare},
     engine::{Failure, workflows::remove},
     error::ExitStatus,
-    model::{cluster::ClusterSpec, name::NodeName},
+    model::{spec::cluster::ClusterSpec, value::name::NodeName},
     plan::remove::Terms,
 };
 

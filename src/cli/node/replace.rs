@@ -9,7 +9,7 @@ use crate::{
     cli::{Machines, Output, changing::Changing, prepare},
     engine::{Failure, workflows::replace},
     error::ExitStatus,
-    model::{
+    model::value::{
         name::{Host, NodeName},
         net::Families,
     },

@@ -6,9 +6,11 @@ use crate::{
         servers,
     },
     model::{
-        component::MONITORING,
-        plan::Notice,
-        server::{Alert, Server},
+        platform::{
+            component::MONITORING,
+            server::{Alert, Server},
+        },
+        run::plan::Notice,
     },
     platform::servers::alerts::firing,
     ui::{ClusterState, Status},

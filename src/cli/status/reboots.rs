@@ -4,7 +4,11 @@ use std::collections::BTreeMap;
 
 use crate::{
     facts::boot,
-    model::{name::NodeName, observe::Observation, plan::Notice, words::first_of},
+    model::{
+        run::plan::Notice,
+        state::observe::Observation,
+        value::{name::NodeName, words::first_of},
+    },
     ui::Status,
 };
 

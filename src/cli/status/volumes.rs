@@ -6,11 +6,13 @@ use crate::{
     api::ops::Condition,
     backup, facts,
     model::{
-        cluster::ClusterSpec,
-        live::Live,
-        name::NodeName,
-        observe::{Observation, Read},
-        plan::Notice,
+        run::plan::Notice,
+        spec::cluster::ClusterSpec,
+        state::{
+            live::Live,
+            observe::{Observation, Read},
+        },
+        value::name::NodeName,
     },
     ui::{ClusterState, Status},
 };

@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::{
     cli::{Format, Output, confirm, kubeconfig::own},
     engine::workflows::up::Ready,
-    model::cluster::ClusterSpec,
+    model::spec::cluster::ClusterSpec,
     ui,
 };
 

@@ -8,7 +8,7 @@ use toml::de::DeTable;
 use super::document::Document;
 use super::value::{At, Value};
 use crate::diag::{Problem, Span, did_you_mean};
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// A table that is being read. Keys that were asked for are known, all others aren't.
 #[derive(Debug)]

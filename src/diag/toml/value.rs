@@ -8,7 +8,7 @@ use toml::de::DeValue;
 use super::document::Document;
 use super::table::Table;
 use crate::diag::{Problem, Span, did_you_mean};
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// A value and its position.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::{
+use crate::model::run::{
     event::{Event, Failure, Outcome, Stamped},
     plan::{Gate, Owner},
     step::StepId,

@@ -20,10 +20,12 @@ use super::{
 use crate::{
     exec::Link,
     model::{
-        event::{Event, Failure, Outcome},
-        name::NodeName,
-        op::{ClusterOp, Op, Work},
-        plan::{Chain, Gate, Item, Owner, Verdict},
+        run::{
+            event::{Event, Failure, Outcome},
+            op::{ClusterOp, Op, Work},
+            plan::{Chain, Gate, Item, Owner, Verdict},
+        },
+        value::name::NodeName,
     },
     plan::away::DIVERT_S,
 };

@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use crate::model::event::{Event, Stamped};
+use crate::model::run::event::{Event, Stamped};
 
 /// The sending end of the queue. Clones share one clock.
 #[derive(Clone)]

@@ -8,7 +8,7 @@ use std::{
 };
 
 use super::history;
-use crate::model::{
+use crate::model::run::{
     event::{Event, Outcome, Stamped},
     plan::{Gate, Plan},
     step::StepId,
@@ -100,7 +100,7 @@ mod tests {
     use super::*;
     use crate::{
         engine::{run::journal::Journal, tests::item},
-        model::plan::{Chain, Change, Owner, Verdict},
+        model::run::plan::{Chain, Change, Owner, Verdict},
     };
 
     #[test]

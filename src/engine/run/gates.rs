@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Mutex};
 
 use tokio::sync::watch;
 
-use crate::model::{
+use crate::model::run::{
     plan::{Gate, Owner, Plan},
     step::StepId,
 };

@@ -6,7 +6,7 @@ use std::{
     path::Path,
 };
 
-use crate::model::event::Stamped;
+use crate::model::run::event::Stamped;
 
 /// The longest line to read, in bytes. An event contains at most the last 4 KiB of an op's output.
 const LONGEST_LINE: u64 = 256 * 1024;
@@ -66,7 +66,7 @@ fn events(file: impl Read) -> io::Result<Vec<Stamped>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::event::{Event, Outcome};
+    use crate::model::run::event::{Event, Outcome};
 
     const LINE: &str = r#"{"at":1.5,"event":"run-finished","outcome":"changed","seconds":1.5}"#;
 

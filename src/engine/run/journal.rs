@@ -11,7 +11,7 @@ use std::{
 use serde::Serialize;
 
 use super::history::SUFFIX;
-use crate::model::event::Stamped;
+use crate::model::run::event::Stamped;
 
 /// An open journal.
 pub struct Journal {

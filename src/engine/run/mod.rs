@@ -25,9 +25,11 @@ pub use stop::Stop;
 use crate::{
     exec::{Link, Locks},
     model::{
-        event::{Event, Outcome},
-        name::NodeName,
-        plan::{Owner, Plan},
+        run::{
+            event::{Event, Outcome},
+            plan::{Owner, Plan},
+        },
+        value::name::NodeName,
     },
 };
 use forecast::Forecast;

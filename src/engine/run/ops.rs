@@ -7,8 +7,8 @@ use futures::{FutureExt, future::BoxFuture};
 use crate::{
     api::ops::{ActionError, Actions, LateContent, Tell},
     model::{
-        name::NodeName,
-        op::{ClusterOp, Late},
+        run::op::{ClusterOp, Late},
+        value::name::NodeName,
     },
 };
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::{
     exec::Link,
-    model::op::{Op, Work},
+    model::run::op::{Op, Work},
     shell,
     step::REMARK,
     transport::{Limits, Script, TransportError},

@@ -1,6 +1,6 @@
 //! The result of a run.
 
-use crate::model::{
+use crate::model::run::{
     event::{Failure, Outcome},
     plan::Owner,
 };

@@ -1,7 +1,7 @@
 //! The rules for gates that the plan check relies on.
 
 use super::*;
-use crate::model::op::Impact;
+use crate::model::run::op::Impact;
 
 fn failing(name: &str) -> FakeNode {
     locked(name).on_follow("systemd-run", frames(&["start 0", "done 0 100 RTogbm8K", "end exit-code exited 1"]))

@@ -8,7 +8,7 @@ use crate::{
     },
     error::ExitStatus,
     facts::{boot, updates},
-    model::{rolling::RollTerms, timeout::Timeout},
+    model::{state::rolling::RollTerms, value::timeout::Timeout},
 };
 
 const ALL: [&str; 5] = ["cp1", "cp2", "cp3", "w1", "w2"];

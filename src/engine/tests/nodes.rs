@@ -7,7 +7,7 @@ use crate::{
         workflows::{add, remove::Remove, replace::Replace, up},
     },
     error::ExitStatus,
-    model::{drain::NodePod, name::NodeName, rolling::RollTerms},
+    model::{kubernetes::drain::NodePod, state::rolling::RollTerms, value::name::NodeName},
     plan::remove::Terms,
     playbook,
 };

@@ -10,7 +10,7 @@ use crate::{
         workflows::restore::{Restore, Trust},
     },
     error::ExitStatus,
-    model::backup::Machine,
+    model::storage::backup::Machine,
 };
 
 /// A backup of the simulated cluster, and the file with its key.

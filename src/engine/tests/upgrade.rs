@@ -4,7 +4,7 @@ use super::simulation::Simulation;
 use crate::{
     engine::{Approval, Failure, Session, workflows::upgrade::Upgrade},
     error::ExitStatus,
-    model::rolling::RollTerms,
+    model::state::rolling::RollTerms,
 };
 
 async fn upgrade_in(session: Session<'_>, cluster: &Simulation, to: &str) -> Result<ExitStatus, Failure> {

@@ -5,11 +5,10 @@ use crate::{
     error::{Error, ExitStatus},
     inventory::{Draft, NewNode},
     model::{
-        live::Cluster,
-        name::NodeName,
-        node::NodeSpec,
-        observe::Observation,
-        plan::{Notice, Plan},
+        run::plan::{Notice, Plan},
+        spec::node::NodeSpec,
+        state::{live::Cluster, observe::Observation},
+        value::name::NodeName,
     },
     plan::{self, Move, Scope},
 };

@@ -4,7 +4,7 @@ use crate::{
     engine::{Change, Desired, Failure, MayChange, Mode, Needs, Rules, Session, Survey, Workflow},
     error::ExitStatus,
     inventory::Draft,
-    model::{etcd::EtcdLayout, plan::Plan},
+    model::{run::plan::Plan, spec::etcd::EtcdLayout},
     plan::convert,
 };
 

@@ -3,7 +3,7 @@
 use crate::{
     engine::{Change, Desired, Failure, Needs, Rules, Session, Survey, Workflow},
     error::ExitStatus,
-    model::plan::Plan,
+    model::run::plan::Plan,
     plan::{Scope, defrag},
 };
 

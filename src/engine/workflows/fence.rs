@@ -3,7 +3,7 @@
 use crate::{
     engine::{Change, Desired, Failure, Session, Survey, Workflow},
     error::ExitStatus,
-    model::{name::NodeName, plan::Plan},
+    model::{run::plan::Plan, value::name::NodeName},
     plan::{Scope, fence},
 };
 

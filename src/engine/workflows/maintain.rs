@@ -7,12 +7,13 @@ use crate::{
     error::ExitStatus,
     facts::{boot, updates},
     model::{
-        live::Cluster,
-        name::NodeName,
-        observe::Observation,
-        plan::Plan,
-        rolling::{Boots, RollTerms},
-        timeout::Timeout,
+        run::plan::Plan,
+        state::{
+            live::Cluster,
+            observe::Observation,
+            rolling::{Boots, RollTerms},
+        },
+        value::{name::NodeName, timeout::Timeout},
     },
     plan::{
         Scope, patch, reboot,

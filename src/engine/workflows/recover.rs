@@ -5,8 +5,8 @@ use crate::{
     engine::{Change, Desired, Failure, Needs, Quorum, Rules, Session, Survey, Workflow},
     error::{Error, ExitStatus},
     model::{
-        observe::Observation,
-        plan::{Extent, Plan},
+        run::plan::{Extent, Plan},
+        state::observe::Observation,
     },
     plan::recover::{self, Terms},
 };

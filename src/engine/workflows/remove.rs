@@ -8,14 +8,15 @@ use crate::{
     error::{Error, ExitStatus},
     inventory::Draft,
     model::{
-        access::SshSettings,
-        cluster::{ClusterSpec, NodeSpec, Role},
-        drain::NodePod,
-        etcd::EtcdLayout,
-        live::{Cluster, Live},
-        name::NodeName,
-        plan::Plan,
-        step::Step,
+        connection::access::SshSettings,
+        kubernetes::drain::NodePod,
+        run::{plan::Plan, step::Step},
+        spec::{
+            cluster::{ClusterSpec, NodeSpec, Role},
+            etcd::EtcdLayout,
+        },
+        state::live::{Cluster, Live},
+        value::name::NodeName,
     },
     plan::{
         self, Move, Scope, layout,

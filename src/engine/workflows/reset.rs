@@ -3,7 +3,7 @@
 use crate::{
     engine::{Change, Desired, Failure, Needs, Quorum, Rules, Session, Survey, Workflow, ca},
     error::{Error, ExitStatus},
-    model::{name::ClusterName, node::NodeSpec, observe::Observation, plan::Plan},
+    model::{run::plan::Plan, spec::node::NodeSpec, state::observe::Observation, value::name::ClusterName},
     plan::{remove, reset},
 };
 

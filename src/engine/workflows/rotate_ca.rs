@@ -7,10 +7,12 @@ use crate::{
     engine::{Change, Connections, Desired, Failure, Keep, Mode, Session, Survey, Workflow},
     error::ExitStatus,
     model::{
-        plan::Plan,
-        rotation::Trusting,
-        step::{Action, Content, LateFile, Only, Script, Step, StepId, StepKind},
-        timeout::Timeout,
+        run::{
+            plan::Plan,
+            step::{Action, Content, LateFile, Only, Script, Step, StepId, StepKind},
+        },
+        state::rotation::Trusting,
+        value::timeout::Timeout,
     },
     node::rotate as look,
     plan::rotate::{self, Pass, Phase},

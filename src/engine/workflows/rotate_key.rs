@@ -3,7 +3,7 @@
 use crate::{
     engine::{Change, Desired, Failure, Session, Survey, Workflow},
     error::ExitStatus,
-    model::plan::Plan,
+    model::run::plan::Plan,
     plan::encryption,
 };
 

@@ -4,7 +4,7 @@ use crate::{
     engine::{Change, Desired, Failure, Session, Survey, Workflow},
     error::{Error, ExitStatus},
     inventory::Draft,
-    model::{live::Cluster, plan::Plan},
+    model::{run::plan::Plan, state::live::Cluster},
     plan::{self, Scope},
 };
 

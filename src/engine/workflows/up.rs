@@ -8,7 +8,7 @@ use crate::{
     engine::{Change, Connections, Desired, Failure, Keep, MayChange, Session, Survey, Workflow, faults},
     error::ExitStatus,
     inventory,
-    model::{cluster::ClusterSpec, plan::Plan, rolling::RollTerms},
+    model::{run::plan::Plan, spec::cluster::ClusterSpec, state::rolling::RollTerms},
     plan,
 };
 

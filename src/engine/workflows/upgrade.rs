@@ -7,11 +7,10 @@ use crate::{
     error::{Error, ExitStatus},
     inventory,
     model::{
-        cluster::ClusterSpec,
-        plan::Plan,
-        release::Release,
-        rolling::{MaxUnavailable, RollTerms},
-        version::KubeVersion,
+        kubernetes::{release::Release, version::KubeVersion},
+        run::plan::Plan,
+        spec::cluster::ClusterSpec,
+        state::rolling::{MaxUnavailable, RollTerms},
     },
     plan::upgrade::{self, Target},
 };

@@ -5,8 +5,8 @@ use crate::{
     engine::{Change, Connections, Desired, Failure, Keep, Session, Survey, Workflow},
     error::{Error, ExitStatus},
     model::{
-        plan::Plan,
-        volume::{Claims, Snapshots},
+        run::plan::Plan,
+        storage::volume::{Claims, Snapshots},
     },
     plan::{
         Scope,

@@ -6,7 +6,7 @@ use crate::{
     engine::{Session, Survey},
     error::Error,
     inventory::Draft,
-    model::{name::NodeName, node::NodeSpec, plan::Notice},
+    model::{run::plan::Notice, spec::node::NodeSpec, value::name::NodeName},
 };
 
 /// The witness, if the inventory doesn't mark it.

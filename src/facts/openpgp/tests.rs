@@ -14,7 +14,7 @@ const PUBLISHED: [(&str, i64); 2] = [
 fn kubernetes_key_is_read() {
     for (file, expires) in PUBLISHED {
         let key = PublicKey::parse(file.as_bytes()).unwrap();
-        assert_eq!(key.fingerprint, crate::model::package::RepositorySpec::default().key_fingerprint.as_str());
+        assert_eq!(key.fingerprint, crate::model::value::package::RepositorySpec::default().key_fingerprint.as_str());
         assert_eq!(key.expires(), Some(expires));
         assert_eq!(PublicKey::parse(&key.packets()), Ok(key.clone()), "the same without armor");
         let published = packet::dearmor(file.as_bytes()).unwrap().unwrap();

@@ -8,10 +8,10 @@ use crate::diag::toml::{At, Document};
 use crate::diag::{Problem, Span};
 use crate::inventory::raw;
 use crate::inventory::ssh_config::{self, Given, Hop, SshConfig};
-use crate::model::access::{Jump, SshSettings, SudoMode};
-use crate::model::invalid::Invalid;
-use crate::model::name::Host;
-use crate::model::ssh::Agent;
+use crate::model::connection::access::{Jump, SshSettings, SudoMode};
+use crate::model::connection::ssh::Agent;
+use crate::model::value::invalid::Invalid;
+use crate::model::value::name::Host;
 
 /// How many jump hosts may have a `ProxyJump` of their own, one behind the other. This ends loops.
 const DEPTH: usize = 8;

@@ -2,7 +2,7 @@
 
 use std::num::NonZeroU16;
 
-use crate::model::{invalid::Invalid, name::Host};
+use crate::model::value::{invalid::Invalid, name::Host};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Protocol {

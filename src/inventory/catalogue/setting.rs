@@ -10,11 +10,14 @@ use serde_json::Value as Json;
 use super::git::{self, Protocol};
 use crate::diag::{suggestion, toml::Value};
 use crate::inventory::{Places, read::paths};
-use crate::model::component::is_own_namespace;
-use crate::model::component::{Component, Content, SecretFile};
-use crate::model::invalid::Invalid;
-use crate::model::name::{DnsName, Email, Host, Namespace};
-use crate::model::{image::ImageRepository, mirror::RegistryName, net::AddressRange, package::BaseUrl, path::AbsPath};
+use crate::model::platform::component::is_own_namespace;
+use crate::model::platform::component::{Component, Content, SecretFile};
+use crate::model::value::invalid::Invalid;
+use crate::model::value::name::{DnsName, Email, Host, Namespace};
+use crate::model::{
+    spec::mirror::RegistryName,
+    value::{image::ImageRepository, net::AddressRange, package::BaseUrl, path::AbsPath},
+};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]

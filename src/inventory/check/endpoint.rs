@@ -3,8 +3,8 @@
 use crate::diag::Problem;
 use crate::diag::toml::Document;
 use crate::inventory::raw::Inventory;
-use crate::model::cluster::{API_SERVER_PORT, EndpointKind};
-use crate::model::etcd::EtcdLayout;
+use crate::model::spec::cluster::{API_SERVER_PORT, EndpointKind};
+use crate::model::spec::etcd::EtcdLayout;
 
 /// Ports that Kubernetes nodes listen on, and which program does.
 const TAKEN: [(u16, &str); 9] = [

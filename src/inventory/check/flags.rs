@@ -3,7 +3,7 @@
 use crate::diag::toml::Document;
 use crate::diag::{Problem, Span};
 use crate::inventory::raw::Inventory;
-use crate::model::encryption::{FLAG, RELOAD_FLAG};
+use crate::model::spec::encryption::{FLAG, RELOAD_FLAG};
 
 pub fn check(document: &Document<'_>, raw: &Inventory) {
     let server = raw.overrides.cluster.get("apiServer");

@@ -5,7 +5,11 @@ use crate::diag::Problem;
 use crate::diag::toml::{At, Document};
 use crate::inventory::catalogue;
 use crate::inventory::raw::{Inventory, Manifests};
-use crate::model::{cluster::NetworkKind, manifest::Phase, name::SetName, policies};
+use crate::model::{
+    platform::{manifest::Phase, policies},
+    spec::cluster::NetworkKind,
+    value::name::SetName,
+};
 
 pub fn check(document: &Document<'_>, raw: &Inventory) {
     own_network(document, raw);

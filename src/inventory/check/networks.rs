@@ -6,10 +6,10 @@ use crate::diag::toml::{At, Document};
 use crate::diag::{Problem, Span};
 use crate::inventory::raw::{Inventory, Node};
 use crate::inventory::ssh_config::{Given, SshConfig};
-use crate::model::cluster::EndpointKind;
-use crate::model::cluster::{NodeMask, SERVICE_CIDR};
-use crate::model::component::Component;
-use crate::model::net::{Cidr, Families, Family, HasFamily};
+use crate::model::platform::component::Component;
+use crate::model::spec::cluster::EndpointKind;
+use crate::model::spec::cluster::{NodeMask, SERVICE_CIDR};
+use crate::model::value::net::{Cidr, Families, Family, HasFamily};
 
 /// A network and its key; the default network has no span.
 struct Network {

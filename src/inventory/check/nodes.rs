@@ -6,9 +6,9 @@ use crate::diag::toml::{At, Document};
 use crate::diag::{Problem, Span};
 use crate::inventory::Count;
 use crate::inventory::raw::{Inventory, Node};
-use crate::model::cluster::Role;
-use crate::model::etcd::EtcdLayout;
-use crate::model::label::{LabelKey, LabelValue, Taint};
+use crate::model::spec::cluster::Role;
+use crate::model::spec::etcd::EtcdLayout;
+use crate::model::spec::label::{LabelKey, LabelValue, Taint};
 
 pub fn check(document: &Document<'_>, raw: &Inventory, count: Count) {
     differ(document, "name", "name", raw.nodes.iter().filter_map(|node| text(node.name.as_ref())));

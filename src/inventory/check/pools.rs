@@ -6,7 +6,7 @@ use super::nodes;
 use crate::diag::toml::Document;
 use crate::diag::{Problem, suggestion};
 use crate::inventory::raw::Inventory;
-use crate::model::cluster::Role;
+use crate::model::spec::cluster::Role;
 
 pub fn check(document: &Document<'_>, raw: &Inventory) {
     let (mut names, mut spares) = (BTreeMap::new(), BTreeMap::new());
@@ -45,7 +45,7 @@ pub fn check(document: &Document<'_>, raw: &Inventory) {
 #[cfg(test)]
 mod tests {
     use crate::inventory::{Places, parse};
-    use crate::model::{cluster::ClusterSpec, price::Price};
+    use crate::model::{capacity::price::Price, spec::cluster::ClusterSpec};
 
     fn with(pool: &str, node: &str) -> Result<ClusterSpec, String> {
         let text = format!(

@@ -3,7 +3,7 @@
 use crate::diag::Problem;
 use crate::diag::toml::Document;
 use crate::inventory::raw::Inventory;
-use crate::model::cluster::RuntimeKind;
+use crate::model::spec::cluster::RuntimeKind;
 
 pub fn check(document: &Document<'_>, raw: &Inventory) {
     let mut kinds = raw.nodes.iter().filter_map(|node| node.runtime.as_ref().or(raw.runtime.kind.as_ref()));

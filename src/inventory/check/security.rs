@@ -3,7 +3,7 @@
 use crate::diag::Problem;
 use crate::diag::toml::Document;
 use crate::inventory::raw::Inventory;
-use crate::model::cluster::SecurityProfile;
+use crate::model::spec::cluster::SecurityProfile;
 
 pub fn check(document: &Document<'_>, raw: &Inventory) {
     let Some(profile) = raw.security.profile.as_ref().filter(|profile| profile.value == SecurityProfile::None) else {

@@ -3,7 +3,7 @@
 use crate::diag::Problem;
 use crate::diag::toml::Document;
 use crate::inventory::raw::Inventory;
-use crate::model::access::SudoMode;
+use crate::model::connection::access::SudoMode;
 
 pub fn check(document: &Document<'_>, raw: &Inventory) {
     for node in &raw.nodes {

@@ -3,7 +3,7 @@
 use crate::diag::Problem;
 use crate::diag::toml::Document;
 use crate::inventory::raw::Inventory;
-use crate::model::component::LOCAL_STORAGE;
+use crate::model::platform::component::LOCAL_STORAGE;
 
 pub fn check(document: &Document<'_>, raw: &Inventory) {
     let Some(volumes) = raw.backup.volumes.as_ref().filter(|_| document.is_whole()) else { return };

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::diag::Problem;
 use crate::diag::toml::{At, Document};
 use crate::inventory::raw::Inventory;
-use crate::model::cluster::{Endpoint, Role};
+use crate::model::spec::cluster::{Endpoint, Role};
 
 pub fn check(document: &Document<'_>, raw: &Inventory) {
     let servers = servers(raw);

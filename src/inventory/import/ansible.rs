@@ -15,7 +15,7 @@ use self::folders::Folder;
 use self::inventory::Inventory;
 use super::{RUNS_PODS, add_jump_key, jump_host, value};
 use crate::inventory::new::{NewInventory, NewMachine};
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// kubespray's names of the groups, its former ones, and those of many tutorials.
 const CONTROL_PLANES: [&str; 5] = ["kube_control_plane", "kube-master", "masters", "master", "control_plane"];

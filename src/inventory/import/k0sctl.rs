@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::value::{self, Mapping, Value};
 use super::{RUNS_PODS, add_jump_key, jump_host, note_rest, take, take_mapping, take_port};
 use crate::inventory::new::{Login, NewInventory, NewMachine};
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 const CONTROLLERS: [&str; 3] = ["controller", "controller+worker", "single"];
 

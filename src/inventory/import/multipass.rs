@@ -3,7 +3,7 @@
 use super::value::{self, Value};
 use super::{take, take_list};
 use crate::inventory::new::{Login, NewInventory, NewMachine};
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// Reads the running VMs. They have no roles.
 pub fn read(text: &str) -> Result<NewInventory, Invalid> {

@@ -3,7 +3,7 @@
 use super::value::{self, Mapping, Value};
 use super::{jump_host, note_rest, take, take_list, take_mapping, take_port};
 use crate::inventory::new::{Login, NewInventory, NewMachine};
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 const WHOLE: &str = "pass all of `terraform output -json`, without the name of an output";
 

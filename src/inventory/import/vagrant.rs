@@ -3,7 +3,7 @@
 use super::{add_key, go_through, within};
 use crate::inventory::new::{NewInventory, NewMachine};
 use crate::inventory::ssh_config::{Proxy, Rules, keyword, port, words};
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// Reads the VMs. They have no roles.
 pub fn read(text: &str) -> Result<NewInventory, Invalid> {
@@ -52,7 +52,7 @@ mod tests {
     fn all_keys_are_written() {
         let text =
             "Host box\n IdentityFile /rsa\n IdentityFile /ed\n ProxyCommand ssh 'kvm' -l 'me' -i '/kvm' nc %h %p";
-        let text = read(text).unwrap().text("lab", crate::model::version::KubeVersion::new(30, 14));
+        let text = read(text).unwrap().text("lab", crate::model::kubernetes::version::KubeVersion::new(30, 14));
         assert!(text.ends_with("key = [\"/rsa\", \"/ed\", \"/kvm\"]\njump = \"me@kvm\"\n"), "{text}");
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Templates turn ports into strings, and YAML turns a user `1000` into a number. Neither matters for an inventory.
 
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 use crate::yaml::{self, Dialect};
 pub use crate::yaml::{Mapping, Value};
 

@@ -6,10 +6,10 @@ use super::node::ip;
 use crate::diag::Problem;
 use crate::diag::toml::{At, Table, Value};
 use crate::inventory::keys::elsewhere;
-use crate::model::coredns::{CorednsSpec, Cpu, Memory, Resolver, Resources};
-use crate::model::invalid::Invalid;
-use crate::model::name::DnsName;
-use crate::model::net::Cidr;
+use crate::model::spec::coredns::{CorednsSpec, Cpu, Memory, Resolver, Resources};
+use crate::model::value::invalid::Invalid;
+use crate::model::value::name::DnsName;
+use crate::model::value::net::Cidr;
 
 /// CoreDNS doesn't start with more servers for one zone (`max` in plugin/forward/setup.go).
 const MOST_SERVERS: usize = 15;

@@ -2,9 +2,9 @@
 
 use crate::diag::toml::Table;
 use crate::inventory::keys::elsewhere;
-use crate::model::drain::{DrainPolicy, OnBlocked};
-use crate::model::invalid::Invalid;
-use crate::model::wait::Wait;
+use crate::model::kubernetes::drain::{DrainPolicy, OnBlocked};
+use crate::model::spec::wait::Wait;
+use crate::model::value::invalid::Invalid;
 
 pub fn drain(mut table: Table<'_>) -> (DrainPolicy, Option<Wait>) {
     let usual = DrainPolicy::default();

@@ -8,11 +8,11 @@ use crate::diag::toml::{At, Table, Value};
 use crate::inventory::Places;
 use crate::inventory::keys::elsewhere;
 use crate::inventory::raw::Node;
-use crate::model::cluster::{Role, RuntimeKind};
-use crate::model::invalid::Invalid;
-use crate::model::label::{LabelKey, LabelValue};
-use crate::model::name::Destination;
-use crate::model::price::Price;
+use crate::model::capacity::price::Price;
+use crate::model::spec::cluster::{Role, RuntimeKind};
+use crate::model::spec::label::{LabelKey, LabelValue};
+use crate::model::value::invalid::Invalid;
+use crate::model::value::name::Destination;
 
 /// One node.
 pub fn node(mut table: Table<'_>, places: &Places) -> Node {

@@ -3,9 +3,12 @@
 use super::ssh::{path, paths};
 use crate::diag::toml::{At, Table, Value};
 use crate::inventory::{Places, catalogue, keys::elsewhere, raw::Manifests};
-use crate::model::chart::{Chart, Hooks, Origin, Published, Values};
-use crate::model::manifest::{Phase, Source};
-use crate::model::{component::Component, invalid::Invalid, secret::Secret};
+use crate::model::platform::chart::{Chart, Hooks, Origin, Published, Values};
+use crate::model::platform::manifest::{Phase, Source};
+use crate::model::{
+    platform::component::Component,
+    value::{invalid::Invalid, secret::Secret},
+};
 
 pub fn platform(mut table: Table<'_>, places: &Places) -> (Vec<At<Component>>, Vec<Manifests>) {
     let components = catalogue::chosen(&mut table, places);
@@ -81,7 +84,7 @@ fn refuse(table: &mut Table<'_>, keys: &[&'static str], why: &str, hint: &str) {
 #[cfg(test)]
 mod tests {
     use crate::inventory::{Places, parse};
-    use crate::model::{chart::Origin, manifest::Source};
+    use crate::model::platform::{chart::Origin, manifest::Source};
 
     fn source(keys: &str) -> Result<Source, String> {
         let text = format!(

@@ -5,12 +5,12 @@ use crate::diag::Problem;
 use crate::diag::toml::{Table, Value};
 use crate::inventory::keys::elsewhere;
 use crate::inventory::{Places, raw};
-use crate::model::invalid::Invalid;
-use crate::model::load::Size;
-use crate::model::node::Role;
-use crate::model::pool::{Pool, PoolName, Source};
-use crate::model::quantity::Quantity;
-use crate::model::timeout::Timeout;
+use crate::model::capacity::load::Size;
+use crate::model::capacity::pool::{Pool, PoolName, Source};
+use crate::model::kubernetes::quantity::Quantity;
+use crate::model::spec::node::Role;
+use crate::model::value::invalid::Invalid;
+use crate::model::value::timeout::Timeout;
 
 /// As many as Kubernetes supports.
 const MOST_NODES: u64 = 5000;

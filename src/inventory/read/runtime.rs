@@ -7,8 +7,8 @@ use sha2::{Digest, Sha256};
 use super::ssh::path;
 use crate::diag::toml::{At, Table};
 use crate::inventory::{Places, keys::elsewhere, raw::Runtime};
-use crate::model::hex::Hex;
-use crate::model::runtime::{CriDockerd, RuntimeKind, Source};
+use crate::model::spec::runtime::{CriDockerd, RuntimeKind, Source};
+use crate::model::value::hex::Hex;
 
 pub fn runtime(mut table: Table<'_>, places: &Places) -> Runtime {
     let runtime = Runtime {

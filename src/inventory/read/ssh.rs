@@ -6,9 +6,9 @@ use crate::diag::toml::{Table, Value};
 use crate::inventory::Places;
 use crate::inventory::keys::elsewhere;
 use crate::inventory::raw::Ssh;
-use crate::model::access::SudoMode;
-use crate::model::invalid::Invalid;
-use crate::model::jump::JumpHost;
+use crate::model::connection::access::SudoMode;
+use crate::model::connection::jump::JumpHost;
+use crate::model::value::invalid::Invalid;
 
 /// Reads the settings and resolves paths.
 pub fn settings(mut table: Table<'_>, places: &Places) -> Ssh {

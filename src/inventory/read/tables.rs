@@ -11,13 +11,13 @@ use crate::inventory::raw::{
     Security, Time,
 };
 use crate::inventory::{Places, owned};
-use crate::model::authorization::OnFailure;
-use crate::model::cluster::{EndpointKind, Mtu, NetworkKind, SecurityProfile};
-use crate::model::encryption::EncryptionProvider;
-use crate::model::etcd::EtcdLayout;
-use crate::model::invalid::Invalid;
-use crate::model::mirror::{Mirror, RegistryName};
-use crate::model::net::Cidr;
+use crate::model::spec::authorization::OnFailure;
+use crate::model::spec::cluster::{EndpointKind, Mtu, NetworkKind, SecurityProfile};
+use crate::model::spec::encryption::EncryptionProvider;
+use crate::model::spec::etcd::EtcdLayout;
+use crate::model::spec::mirror::{Mirror, RegistryName};
+use crate::model::value::invalid::Invalid;
+use crate::model::value::net::Cidr;
 
 /// `[cluster]` without its endpoint, which was read before.
 pub fn cluster(mut table: Table<'_>, places: &Places) -> Cluster {

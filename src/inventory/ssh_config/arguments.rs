@@ -1,9 +1,9 @@
 //! Command lines of `ssh` (ssh(1)), as in a `ProxyCommand` or in Ansible's variables. Nothing is run.
 
 use super::words::{Rules, keyword, words};
-use crate::model::access::UserName;
-use crate::model::invalid::Invalid;
-use crate::model::jump::JumpHost;
+use crate::model::connection::access::UserName;
+use crate::model::connection::jump::JumpHost;
+use crate::model::value::invalid::Invalid;
 
 /// Options without a value that don't change where `ssh` connects to, or as which user.
 const SWITCHES: &str = "46AaCKkNnqTtvXxYy";

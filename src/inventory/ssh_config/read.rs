@@ -10,7 +10,7 @@ use glob::{MatchOptions, Pattern};
 use super::words::{Rules, keyword, words};
 use super::{in_home, located};
 use crate::input;
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// How deep files may include others, as in OpenSSH.
 const DEPTH: usize = 16;

@@ -1,6 +1,6 @@
 //! Splits lines into words. OpenSSH and Ansible each have their own rules for backslashes and comments.
 
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// Which program's rules apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -3,9 +3,11 @@
 
 use crate::{
     model::{
-        encryption::{PATH, PENDING, Phase},
-        op::{Keys, Late, Op},
-        plan::{Change, Verdict},
+        run::{
+            op::{Keys, Late, Op},
+            plan::{Change, Verdict},
+        },
+        spec::encryption::{PATH, PENDING, Phase},
     },
     node::upgrade,
     shell,

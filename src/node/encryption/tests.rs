@@ -1,7 +1,7 @@
 use super::steps::step;
 use crate::model::{
-    encryption::{EncryptionProvider, Phase},
-    op::{Op, Work},
+    run::op::{Op, Work},
+    spec::encryption::{EncryptionProvider, Phase},
 };
 use crate::node::encryption::*;
 use crate::step::testing::{World, change as changed, in_no_time, kinds, programs, reason, sh_with};

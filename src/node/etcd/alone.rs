@@ -1,7 +1,7 @@
 //! Creates the data of an etcd cluster with one member, before that member starts: an empty one, or from a snapshot.
 
 use crate::{
-    model::etcd::EtcdLayout,
+    model::spec::etcd::EtcdLayout,
     render::{self, etcd, images, static_pods::Component},
     shell,
     step::Context,

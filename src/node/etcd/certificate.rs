@@ -3,8 +3,8 @@
 use super::service::{RESTART_S, restart_text, variables};
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        op::{Excuse, Late, Op},
+        run::op::{Excuse, Late, Op},
+        spec::etcd::EtcdLayout,
     },
     render::etcd::unit,
     shell,

@@ -3,7 +3,7 @@
 //! kubeadm looks for it.
 
 use super::service;
-use crate::{model::etcd::EtcdLayout, shell, step::Context};
+use crate::{model::spec::etcd::EtcdLayout, shell, step::Context};
 
 /// Shell code that creates the certificate and replaces an existing one.
 pub fn sign(context: &Context<'_>) -> String {

@@ -1,6 +1,10 @@
 //! Whether etcd is being converted from static pods to services. [`takeover`](super::takeover) converts one member.
 
-use crate::model::{believed, cluster::ClusterSpec, etcd::EtcdLayout, facts::Facts, live::Live, name::NodeName};
+use crate::model::{
+    spec::{cluster::ClusterSpec, etcd::EtcdLayout},
+    state::{believed, facts::Facts, live::Live},
+    value::name::NodeName,
+};
 
 /// Why all other changes must wait, and what to do.
 pub const UNDER_WAY: (&str, &str) =

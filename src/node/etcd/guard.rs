@@ -4,10 +4,12 @@
 
 use crate::{
     model::{
-        believed,
-        etcd::{EtcdLayout, quorum},
-        facts::{Etcd, EtcdMember},
-        op::{Op, Work},
+        run::op::{Op, Work},
+        spec::etcd::{EtcdLayout, quorum},
+        state::{
+            believed,
+            facts::{Etcd, EtcdMember},
+        },
     },
     shell,
     step::Context,

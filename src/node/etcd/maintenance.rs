@@ -3,8 +3,8 @@
 use super::guard;
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        op::{Excuse, Op},
+        run::op::{Excuse, Op},
+        spec::etcd::EtcdLayout,
     },
     render::etcd::credentials,
     shell,
@@ -54,7 +54,7 @@ fn disarming(must_fit: bool) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{model::op::Work, shell::wrap};
+    use crate::{model::run::op::Work, shell::wrap};
 
     #[test]
     fn scripts_are_valid_shell() {

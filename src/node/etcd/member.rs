@@ -7,13 +7,17 @@ use super::{
 };
 use crate::{
     model::{
-        believed,
-        etcd::EtcdLayout,
-        live::Cluster,
-        observe::{ContentRead, Read},
-        op::{Excuse, Late, Op},
-        plan::{Change, Verdict},
-        trouble::Trouble,
+        run::{
+            op::{Excuse, Late, Op},
+            plan::{Change, Verdict},
+        },
+        spec::etcd::EtcdLayout,
+        state::{
+            believed,
+            live::Cluster,
+            observe::{ContentRead, Read},
+            trouble::Trouble,
+        },
     },
     render::{etcd, images, static_pods::Component},
     shell,

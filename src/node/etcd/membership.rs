@@ -1,7 +1,7 @@
 //! What a node needs from the cluster's etcd when it joins or leaves: the list of members, and their health.
 
 use crate::{
-    model::{believed, etcd::EtcdLayout, op::Op},
+    model::{run::op::Op, spec::etcd::EtcdLayout, state::believed},
     render::{etcd, kubeadm},
     shell,
     step::{Context, op},
@@ -40,7 +40,7 @@ pub fn settle_op(context: &Context<'_>) -> Op {
 /// Shell functions that call etcd on the leading control plane over the network: `kb_members`, `kb_settle` and others.
 ///
 /// `kb_own` keeps the lines of this node's members, by name or by address, like
-/// [`Etcd::member_of`](crate::model::facts::Etcd::member_of).
+/// [`Etcd::member_of`](crate::model::state::facts::Etcd::member_of).
 pub fn functions(context: &Context<'_>) -> String {
     let (spec, node) = (context.spec, context.node);
     let leader = spec.node(context.leader).unwrap_or(node).node_ip();

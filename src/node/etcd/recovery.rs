@@ -3,9 +3,8 @@
 use super::{alone, guard, member, service};
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        node::NodeSpec,
-        op::{Excuse, Op},
+        run::op::{Excuse, Op},
+        spec::{etcd::EtcdLayout, node::NodeSpec},
     },
     render::static_pods::Component,
     shell,

@@ -9,10 +9,12 @@ use crate::node::{
 use crate::{
     facts::etcd_member::FATAL,
     model::{
-        etcd::EtcdLayout,
-        op::{Excuse, Op},
-        plan::{Change, Verdict},
-        trouble::Trouble,
+        run::{
+            op::{Excuse, Op},
+            plan::{Change, Verdict},
+        },
+        spec::etcd::EtcdLayout,
+        state::trouble::Trouble,
     },
     render::{etcd, static_pods::Component},
     shell,

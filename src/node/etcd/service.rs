@@ -4,7 +4,7 @@ use super::guard;
 use crate::node::static_pods::rewrite;
 use crate::{
     facts::etcd_member::FATAL,
-    model::etcd::EtcdLayout,
+    model::spec::etcd::EtcdLayout,
     render::{etcd, identity},
     shell,
     step::Context,

@@ -5,9 +5,11 @@ use super::{guard, member, membership, service};
 use crate::node::{pki, static_pods::health};
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        op::{Excuse, Op},
-        plan::Refusal,
+        run::{
+            op::{Excuse, Op},
+            plan::Refusal,
+        },
+        spec::etcd::EtcdLayout,
     },
     render::{etcd, static_pods::Component},
     shell,

@@ -3,9 +3,11 @@
 use super::{FOLDERS, rules};
 use crate::{
     model::{
-        backup::ArchiveName,
-        cluster::{ClusterSpec, NetworkKind},
-        etcd::EtcdLayout,
+        spec::{
+            cluster::{ClusterSpec, NetworkKind},
+            etcd::EtcdLayout,
+        },
+        storage::backup::ArchiveName,
     },
     node::metrics,
     render::{

@@ -1,5 +1,5 @@
 use crate::{
-    model::op::Work,
+    model::run::op::Work,
     node::leave::*,
     step::{
         apt::testing::Machine,

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use super::files::{CONFIGS, FOLDER, SERVERS};
 use crate::{
-    model::{etcd::EtcdLayout, hex::Hex, observe::Seen},
+    model::{spec::etcd::EtcdLayout, state::observe::Seen, value::hex::Hex},
     node::{
         kubelet_certificate,
         kubelet_files::{self, KUBELET},

@@ -4,9 +4,9 @@
 use super::files::{CAS, CONFIGS, FOLDER, SIGNING};
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        mode::Mode,
-        op::{Late, Op},
+        run::op::{Late, Op},
+        spec::etcd::EtcdLayout,
+        value::mode::Mode,
     },
     node::{shared, upgrade},
     pki::{SharedPath, Trusted, bundle_text},
@@ -95,7 +95,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        model::op::Work,
+        model::run::op::Work,
         pki::{SharedPki, bundle},
         step::testing::sh_with,
     };

@@ -2,7 +2,7 @@
 
 use super::{health::well, manifest::Manifest};
 use crate::{
-    model::{op::Op, plan::Change},
+    model::run::{op::Op, plan::Change},
     node::etcd,
     render::static_pods::Component,
     shell,

@@ -1,7 +1,7 @@
 //! The backup that a control plane makes of itself before a change: a snapshot of etcd and `/etc/kubernetes`.
 
 use crate::{
-    model::{etcd::EtcdLayout, op::Op, version::KubeVersion},
+    model::{kubernetes::version::KubeVersion, run::op::Op, spec::etcd::EtcdLayout},
     render::snapshot,
     shell,
     step::{Context, op},

@@ -1,6 +1,6 @@
 //! Certificates in an upgrade: whether they stay valid until it's over, and the one that kubeadm doesn't renew.
 
-use crate::model::{etcd::EtcdLayout, op::Op};
+use crate::model::{run::op::Op, spec::etcd::EtcdLayout};
 use crate::node::etcd;
 use crate::shell;
 use crate::step::{Context, op};

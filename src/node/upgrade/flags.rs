@@ -1,7 +1,7 @@
 //! Checks whether the components of the new version accept their flags.
 
 use crate::{
-    model::op::Op,
+    model::run::op::Op,
     render::{
         images,
         static_pods::{Component, flags},

@@ -1,7 +1,7 @@
 //! `kubeadm upgrade`: static pods, certificates, and the configuration in the cluster that kubelets read.
 
 use super::stamp::{BEGUN, stamp_path};
-use crate::model::{image::ImageRef, op::Op, version::KubeVersion};
+use crate::model::{kubernetes::version::KubeVersion, run::op::Op, value::image::ImageRef};
 use crate::node::{etcd, policies};
 use crate::render;
 use crate::shell;

@@ -1,7 +1,7 @@
 //! Restarts kubelet with another configuration or version.
 
 use crate::{
-    model::{etcd::EtcdLayout, op::Op},
+    model::{run::op::Op, spec::etcd::EtcdLayout},
     node::{etcd, kubelet_files},
     shell,
     step::op,
@@ -43,7 +43,7 @@ fn text() -> String {
 mod tests {
     use super::*;
     use crate::{
-        model::op::Work,
+        model::run::op::Work,
         step::testing::{in_no_time, programs, sh_with},
     };
 

@@ -20,12 +20,13 @@ pub use crate::step::packages::{changed_installed, judge_upgrade};
 
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        live::Live,
-        name::NodeName,
-        node::NodeSpec,
-        observe::{ContentRead, Read, Seen},
-        version::KubeVersion,
+        kubernetes::version::KubeVersion,
+        spec::{cluster::ClusterSpec, node::NodeSpec},
+        state::{
+            live::Live,
+            observe::{ContentRead, Read, Seen},
+        },
+        value::name::NodeName,
     },
     render,
     step::Context,

@@ -1,7 +1,10 @@
 //! The packages of another version. They are held again afterwards, whatever happens.
 
 use crate::{
-    model::{cluster::ClusterSpec, op::Op, step::Package},
+    model::{
+        run::{op::Op, step::Package},
+        spec::cluster::ClusterSpec,
+    },
     render,
     shell::{self, words},
     step::{Context, apt, op},
@@ -45,7 +48,7 @@ pub fn offered(spec: &ClusterSpec) -> Op {
 mod tests {
     use super::*;
     use crate::{
-        model::op::Work,
+        model::run::op::Work,
         step::{apt::testing::Machine, testing::World},
     };
 

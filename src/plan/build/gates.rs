@@ -5,14 +5,18 @@ use std::collections::BTreeMap;
 use super::Input;
 use crate::{
     model::{
-        believed,
-        live::Cluster,
-        name::NodeName,
-        node::NodeSpec,
-        observe::{self, Observation},
-        op::{Keys, Late},
-        plan::{Chain, Gate, Item, KeysGate, Owner, Plan, Verdict},
-        step::{Action, StepId, StepKind},
+        run::{
+            op::{Keys, Late},
+            plan::{Chain, Gate, Item, KeysGate, Owner, Plan, Verdict},
+            step::{Action, StepId, StepKind},
+        },
+        spec::node::NodeSpec,
+        state::{
+            believed,
+            live::Cluster,
+            observe::{self, Observation},
+        },
+        value::name::NodeName,
     },
     plan::{after_preflight, items_of, turn::Turns},
 };

@@ -1,11 +1,13 @@
 use super::*;
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        facts::{ClusterIdentity, Facts},
-        live::Live,
-        observe::Seen,
-        plan::{Gate, KeysGate},
+        run::plan::{Gate, KeysGate},
+        spec::etcd::EtcdLayout,
+        state::{
+            facts::{ClusterIdentity, Facts},
+            live::Live,
+            observe::Seen,
+        },
     },
     plan::expand,
     playbook,
@@ -216,7 +218,8 @@ fn worker_kubelets_change_last() {
 #[test]
 fn worker_kubelets_take_turns() {
     let mut world = step::testing::World::live("cp1");
-    let second = NodeSpec::new("w2".parse().unwrap(), "10.0.0.22".parse().unwrap(), crate::model::node::Role::Worker);
+    let second =
+        NodeSpec::new("w2".parse().unwrap(), "10.0.0.22".parse().unwrap(), crate::model::spec::node::Role::Worker);
     let mut there = world.live_mut().nodes[&"w1".parse().unwrap()].clone();
     there.machine_id = "w2".into();
     world.live_mut().nodes.insert(second.name.clone(), there);
@@ -305,7 +308,10 @@ fn expired_key_blocks_only_packages() {
 /// Also while a control plane joins and the pod network changes, which must not make them wait for each other.
 #[test]
 fn workers_restart_services_one_at_a_time() {
-    use crate::model::{live::LiveNode, node::Role, observe::UnitSeen};
+    use crate::model::{
+        spec::node::Role,
+        state::{live::LiveNode, observe::UnitSeen},
+    };
     let (mut spec, playbook) = (step::testing::spec(), playbook::builtin());
     for number in 2..=4 {
         let (name, address) = (format!("w{number}"), format!("10.0.0.2{number}"));

@@ -8,14 +8,17 @@ use super::records::{self, Problem};
 use super::rooms::{self, Room};
 use super::template;
 use crate::model::{
-    cluster::ClusterSpec,
-    drain::{DrainPolicy, OnBlocked},
-    invalid::Invalid,
-    ledger::{Ledger, Machine, State},
-    load::{Load, Node, Pod},
-    name::NodeName,
-    placement::Rule,
-    pool::{Pool, PoolName},
+    capacity::{
+        ledger::{Ledger, Machine, State},
+        load::{Load, Node, Pod},
+        pool::{Pool, PoolName},
+    },
+    kubernetes::{
+        drain::{DrainPolicy, OnBlocked},
+        placement::Rule,
+    },
+    spec::cluster::ClusterSpec,
+    value::{invalid::Invalid, name::NodeName},
 };
 
 /// How many seconds a pod may wait before it counts. Others may be about to end.

@@ -6,11 +6,12 @@ use serde::Serialize;
 
 use super::rooms::{self, Room};
 use crate::model::{
-    cluster::ClusterSpec,
-    component::is_own_namespace,
-    load::{History, Load, Pod, Size, Usage},
-    node::NodeSpec,
-    price::Price,
+    capacity::{
+        load::{History, Load, Pod, Size, Usage},
+        price::Price,
+    },
+    platform::component::is_own_namespace,
+    spec::{cluster::ClusterSpec, node::NodeSpec},
 };
 
 /// A thousandth of a CPU costs as much as this many bytes: one CPU as much as 8 GiB.

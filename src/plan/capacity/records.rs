@@ -4,13 +4,14 @@ use serde::Serialize;
 
 use super::rooms::Room;
 use crate::model::{
-    cluster::ClusterSpec,
-    facts::{ClusterIdentity, Kubernetes},
-    invalid::Invalid,
-    ledger::{Ledger, Machine, State},
-    load::Load,
-    name::NodeName,
-    pool::{LABEL, Source},
+    capacity::{
+        ledger::{Ledger, Machine, State},
+        load::Load,
+        pool::{LABEL, Source},
+    },
+    spec::cluster::ClusterSpec,
+    state::facts::{ClusterIdentity, Kubernetes},
+    value::{invalid::Invalid, name::NodeName},
 };
 
 /// A machine that has failed to join for this many seconds is given back.

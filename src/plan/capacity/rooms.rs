@@ -4,8 +4,8 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::model::load::{Load, Node, Pod, Resources, Size};
-use crate::model::placement::Rule;
+use crate::model::capacity::load::{Load, Node, Pod, Resources, Size};
+use crate::model::kubernetes::placement::Rule;
 
 /// A node isn't idle if its pods request this share of its CPU or memory.
 const BUSY: f64 = 0.5;

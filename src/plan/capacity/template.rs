@@ -5,13 +5,17 @@ use std::collections::BTreeMap;
 
 use super::rooms::Room;
 use crate::model::{
-    cluster::ClusterSpec,
-    ledger::{Ledger, Measured},
-    load::{Node, Pod, Resources, Size},
-    name::NodeName,
-    node::{NodeSpec, Role},
-    placement::{HOSTNAME, Labels, Placement},
-    pool::Pool,
+    capacity::{
+        ledger::{Ledger, Measured},
+        load::{Node, Pod, Resources, Size},
+        pool::Pool,
+    },
+    kubernetes::placement::{HOSTNAME, Labels, Placement},
+    spec::{
+        cluster::ClusterSpec,
+        node::{NodeSpec, Role},
+    },
+    value::name::NodeName,
 };
 use crate::render::taints;
 

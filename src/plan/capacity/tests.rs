@@ -6,13 +6,15 @@ use super::records::{PATIENCE, is_foreign, obstacle};
 use super::{cost::cost, template::STARTING};
 use crate::inventory::{Places, parse};
 use crate::model::{
-    cluster::ClusterSpec,
-    facts::{ClusterIdentity, Kubernetes},
-    ledger::{Ledger, Machine, State},
-    load::{Container, Load, Node, Pod, Resources, Size, Waiting},
-    placement::{HOSTNAME, Rule},
-    pool::{LABEL, Source},
-    price::Price,
+    capacity::{
+        ledger::{Ledger, Machine, State},
+        load::{Container, Load, Node, Pod, Resources, Size, Waiting},
+        pool::{LABEL, Source},
+        price::Price,
+    },
+    kubernetes::placement::{HOSTNAME, Rule},
+    spec::cluster::ClusterSpec,
+    state::facts::{ClusterIdentity, Kubernetes},
 };
 use crate::render::taints;
 

@@ -12,7 +12,7 @@ mod walk;
 
 use std::collections::BTreeSet;
 
-use crate::model::{
+use crate::model::run::{
     op::{Impact, Work},
     plan::{Chain, Gate, Item, Owner, Plan, Refusal, Verdict},
     step::StepId,

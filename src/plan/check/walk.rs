@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 
 use super::{Fault, Place};
-use crate::model::{
+use crate::model::run::{
     op::Impact,
     plan::{Chain, Gate, Owner, Plan},
 };

@@ -3,11 +3,12 @@
 use super::{Conversion, Stage};
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        facts::EtcdMember,
-        node::NodeSpec,
-        plan::{Item, Notice, Refusal, Verdict},
-        step::Action,
+        run::{
+            plan::{Item, Notice, Refusal, Verdict},
+            step::Action,
+        },
+        spec::{etcd::EtcdLayout, node::NodeSpec},
+        state::facts::EtcdMember,
     },
     node::{self, etcd::takeover},
     pki,

@@ -29,18 +29,20 @@ use super::{
 use crate::{
     cluster,
     model::{
-        believed,
-        cluster::ClusterSpec,
-        component::MONITORING,
-        etcd::EtcdLayout,
-        live::{Cluster, Live},
-        name::NodeName,
-        node::NodeSpec,
-        observe::{Observation, Seen, facts},
-        op::Op,
-        plan::{Chain, Change, Gate, Item, Notice, Owner, Plan, Refusal, Verdict},
-        rolling::HealthSource,
-        step::{Action, Step, StepKind},
+        platform::component::MONITORING,
+        run::{
+            op::Op,
+            plan::{Chain, Change, Gate, Item, Notice, Owner, Plan, Refusal, Verdict},
+            step::{Action, Step, StepKind},
+        },
+        spec::{cluster::ClusterSpec, etcd::EtcdLayout, node::NodeSpec},
+        state::{
+            believed,
+            live::{Cluster, Live},
+            observe::{Observation, Seen, facts},
+            rolling::HealthSource,
+        },
+        value::name::NodeName,
     },
     node::{
         self,

@@ -5,10 +5,12 @@ use serde_json::json;
 use super::*;
 use crate::{
     model::{
-        facts::{Disk, Etcd, EtcdMember},
-        live::{LiveNode, PodSeen},
-        observe::UnitSeen,
-        op::{ClusterOp, Work},
+        run::op::{ClusterOp, Work},
+        state::{
+            facts::{Disk, Etcd, EtcdMember},
+            live::{LiveNode, PodSeen},
+            observe::UnitSeen,
+        },
     },
     plan::expand,
     playbook,

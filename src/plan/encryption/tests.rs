@@ -3,12 +3,16 @@ use std::collections::BTreeSet;
 use super::*;
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        encryption::{EncryptionProvider, FLAG, PATH},
-        etcd::EtcdLayout,
-        facts::{Encryption, EncryptionFile},
-        live::LiveNode,
-        observe::{Observation, Seen},
+        spec::{
+            cluster::ClusterSpec,
+            encryption::{EncryptionProvider, FLAG, PATH},
+            etcd::EtcdLayout,
+        },
+        state::{
+            facts::{Encryption, EncryptionFile},
+            live::LiveNode,
+            observe::{Observation, Seen},
+        },
     },
     plan::{build, check, expand},
     playbook, render,

@@ -3,11 +3,9 @@ use time::{Duration, OffsetDateTime};
 use super::*;
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        facts::Etcd,
-        live::Cluster,
-        observe::CommandSeen,
-        plan::{Chain, Change},
+        run::plan::{Chain, Change},
+        spec::etcd::EtcdLayout,
+        state::{facts::Etcd, live::Cluster, observe::CommandSeen},
     },
     node::{certificates::UNFINISHED, kubelet_certificate},
     plan::{self, expand, item},

@@ -6,14 +6,14 @@ use super::*;
 use crate::{
     inventory::keys::{Class, KEYS},
     model::{
-        ca::CaDigest,
-        cluster::RuntimeKind,
-        facts::{Etcd, EtcdMember, ListeningPort},
-        hex::Hex,
-        live::Rollout,
-        net::Families,
-        observe::Seen,
-        step::Step,
+        run::step::Step,
+        spec::{ca::CaDigest, cluster::RuntimeKind},
+        state::{
+            facts::{Etcd, EtcdMember, ListeningPort},
+            live::Rollout,
+            observe::Seen,
+        },
+        value::{hex::Hex, net::Families},
     },
     render::{etcd, kubeadm},
     step::testing,
@@ -31,7 +31,7 @@ struct Running {
 impl Running {
     fn of(spec: ClusterSpec) -> Self {
         let mut live = Live { kubeadm_config: Some(kubeadm::cluster(&spec)), ..Live::default() };
-        live.identity = Some(crate::model::facts::ClusterIdentity::lab(1));
+        live.identity = Some(crate::model::state::facts::ClusterIdentity::lab(1));
         for daemons in [network::FLANNEL, network::KUBE_ROUTER] {
             live.daemon_sets.insert(daemons.into(), Rollout::default());
         }
@@ -342,7 +342,7 @@ fn network_is_detected_from_running_objects() {
         let mut spec = testing::spec();
         spec.network.kind = if routes { NetworkKind::Routed } else { NetworkKind::Flannel };
         for object in network::manifests(&spec).into_iter().flat_map(|set| set.objects) {
-            let name = crate::model::live::ObjectRef::of(&object).unwrap();
+            let name = crate::model::state::live::ObjectRef::of(&object).unwrap();
             live.objects.insert(name, Some(object));
         }
     };

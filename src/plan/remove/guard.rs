@@ -4,12 +4,14 @@
 use super::View;
 use crate::{
     model::{
-        believed,
-        etcd::Voters,
-        facts::{Etcd, EtcdMember},
-        name::NodeName,
-        observe::{Observation, facts},
-        plan::Refusal,
+        run::plan::Refusal,
+        spec::etcd::Voters,
+        state::{
+            believed,
+            facts::{Etcd, EtcdMember},
+            observe::{Observation, facts},
+        },
+        value::name::NodeName,
     },
     plan::{Input, identity},
 };

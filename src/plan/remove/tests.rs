@@ -3,9 +3,11 @@ use std::collections::BTreeMap;
 use super::*;
 use crate::{
     model::{
-        facts::{ClusterIdentity, Etcd},
-        node::Role,
-        observe::CommandSeen,
+        spec::node::Role,
+        state::{
+            facts::{ClusterIdentity, Etcd},
+            observe::CommandSeen,
+        },
     },
     plan::expand,
     playbook,
@@ -279,7 +281,7 @@ fn second_removal_changes_nothing() {
 #[test]
 fn proxy_with_another_unit_is_as_a_removal_wants_it() {
     use crate::{
-        model::{hex::sha256, observe::UnitSeen},
+        model::{state::observe::UnitSeen, value::hex::sha256},
         step::{service, testing},
     };
     let mut world = testing::World::live("w1");

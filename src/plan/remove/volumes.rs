@@ -2,7 +2,7 @@
 
 use super::View;
 use crate::{
-    model::plan::{Item, Notice},
+    model::run::plan::{Item, Notice},
     plan::item,
     step::op,
 };

@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use super::*;
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        etcd::EtcdLayout,
-        facts::{ClusterIdentity, Etcd, EtcdMember, Link},
-        live::LiveNode,
-        name::NodeName,
-        observe::Seen,
-        op::Work,
+        run::op::Work,
+        spec::{cluster::ClusterSpec, etcd::EtcdLayout},
+        state::{
+            facts::{ClusterIdentity, Etcd, EtcdMember, Link},
+            live::LiveNode,
+            observe::Seen,
+        },
+        value::name::NodeName,
     },
     plan::{check::passed, recover},
     render::etcd,
@@ -30,7 +31,7 @@ impl Three {
         let mut spec = spec();
         spec.nodes.retain(|node| node.name.as_str() != "cp3");
         (spec.etcd, spec.witness) = (EtcdLayout::Service, Some("w1".parse().unwrap()));
-        let seen = |node: &crate::model::node::NodeSpec| {
+        let seen = |node: &crate::model::spec::node::NodeSpec| {
             let mut seen = Seen::default();
             seen.files.insert(etcd::UNIT_PATH.into(), text_file(&etcd::unit(&spec, node)));
             seen.facts.links.push(Link { addresses: vec![format!("{}/24", node.node_ip())], ..Link::default() });

@@ -5,15 +5,16 @@ use std::collections::BTreeSet;
 use super::Roll;
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        drain::OnBlocked,
-        facts::Kubernetes,
-        faults::REPAIR_WEBHOOK,
-        name::NodeName,
-        plan::{Item, Notice, Refusal},
-        policies::ALLOW_IMAGES,
-        rolling::{Budget, DeadWebhook, Stops},
-        words::first_of,
+        kubernetes::drain::OnBlocked,
+        platform::policies::ALLOW_IMAGES,
+        run::plan::{Item, Notice, Refusal},
+        spec::cluster::ClusterSpec,
+        state::{
+            facts::Kubernetes,
+            faults::REPAIR_WEBHOOK,
+            rolling::{Budget, DeadWebhook, Stops},
+        },
+        value::{name::NodeName, words::first_of},
     },
     plan::checked,
 };

@@ -7,14 +7,13 @@ use crate::{
     cluster,
     facts::boot::{self, Boot},
     model::{
-        live::LiveNode,
-        name::NodeName,
-        node::NodeSpec,
-        observe::Observation,
-        plan::{Chain, Change, Gate, Item, Notice, Owner, Plan, Refusal, Verdict},
-        rolling::HealthSource,
-        step::{Action, StepKind},
-        timeout::Timeout,
+        run::{
+            plan::{Chain, Change, Gate, Item, Notice, Owner, Plan, Refusal, Verdict},
+            step::{Action, StepKind},
+        },
+        spec::node::NodeSpec,
+        state::{live::LiveNode, observe::Observation, rolling::HealthSource},
+        value::{name::NodeName, timeout::Timeout},
     },
     node::{
         reboot::{self, When},

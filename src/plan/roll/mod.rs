@@ -21,14 +21,17 @@ pub use turns::{Nodes, Parts, take_turns};
 use super::{away::Away, checked, item, runs};
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        drain::OnBlocked,
-        live::Live,
-        name::NodeName,
-        node::NodeSpec,
-        op::{ClusterOp, Op},
-        plan::{Chain, Change, Item, Owner, Plan, Refusal, Verdict},
-        rolling::{RollTerms, Rolling},
+        kubernetes::drain::OnBlocked,
+        run::{
+            op::{ClusterOp, Op},
+            plan::{Chain, Change, Item, Owner, Plan, Refusal, Verdict},
+        },
+        spec::{cluster::ClusterSpec, node::NodeSpec},
+        state::{
+            live::Live,
+            rolling::{RollTerms, Rolling},
+        },
+        value::name::NodeName,
     },
     step::op,
 };

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use super::Roll;
 use crate::{
     model::{
-        cluster::ClusterSpec,
-        name::NodeName,
-        node::NodeSpec,
-        op::Impact,
-        plan::{Gate, Item},
+        run::{
+            op::Impact,
+            plan::{Gate, Item},
+        },
+        spec::{cluster::ClusterSpec, node::NodeSpec},
+        value::name::NodeName,
     },
     plan::turn::Turns,
 };

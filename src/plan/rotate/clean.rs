@@ -2,7 +2,7 @@
 
 use super::{change, gate, item, world::World};
 use crate::{
-    model::{
+    model::run::{
         op::ClusterOp,
         plan::{Chain, Owner, Plan, Verdict},
     },

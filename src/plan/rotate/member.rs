@@ -10,9 +10,11 @@ use super::{
 };
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        op::Op,
-        plan::{Item, Verdict},
+        run::{
+            op::Op,
+            plan::{Item, Verdict},
+        },
+        spec::etcd::EtcdLayout,
     },
     node::etcd::certificate,
     pki::Ca,

@@ -33,10 +33,10 @@ use super::{
     turn::Turns,
 };
 use crate::model::{
-    cluster::ClusterSpec,
-    name::NodeName,
-    plan::{Chain, Change, Gate, Notice, Owner, Plan, Verdict},
-    rotation::Trusting,
+    run::plan::{Chain, Change, Gate, Notice, Owner, Plan, Verdict},
+    spec::cluster::ClusterSpec,
+    state::rotation::Trusting,
+    value::name::NodeName,
 };
 use world::World;
 
@@ -117,7 +117,7 @@ fn notice(phase: Phase, pass: Pass) -> Option<Notice> {
     Some(Notice { node: None, text: text.to_owned(), hint: None })
 }
 
-fn change(diff: Vec<String>, ops: Vec<crate::model::op::Op>, disrupts: Option<&str>) -> Verdict {
+fn change(diff: Vec<String>, ops: Vec<crate::model::run::op::Op>, disrupts: Option<&str>) -> Verdict {
     Verdict::Change(Change { diff, ops, disrupts: disrupts.map(str::to_owned) })
 }
 

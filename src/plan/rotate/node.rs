@@ -9,11 +9,15 @@ use super::{
 };
 use crate::{
     model::{
-        cluster::{API_SERVER_PORT, EndpointKind},
-        etcd::EtcdLayout,
-        op::Op,
-        plan::{Item, Verdict},
-        rolling::HealthSource,
+        run::{
+            op::Op,
+            plan::{Item, Verdict},
+        },
+        spec::{
+            cluster::{API_SERVER_PORT, EndpointKind},
+            etcd::EtcdLayout,
+        },
+        state::rolling::HealthSource,
     },
     node::{
         kubelet_certificate,
@@ -157,7 +161,7 @@ pub fn servers(etcd: EtcdLayout, ops: Option<Vec<Op>>) -> Item {
 
 /// The node's steps in the playbook that depend on the trusted CAs: either its static pods, or the others.
 pub fn steps(world: &World<'_>, context: &crate::step::Context<'_>, static_pods: bool) -> Vec<Item> {
-    use crate::model::step::{Action, StepKind};
+    use crate::model::run::step::{Action, StepKind};
     let steps = &world.input.base.steps[&context.node.name];
     let chosen = steps.iter().filter(|step| match &step.kind {
         StepKind::Action(Action::StaticPods) => static_pods,

@@ -6,9 +6,11 @@ use super::{change, item, world::World};
 use crate::{
     cluster,
     model::{
-        op::ClusterOp,
-        plan::{Chain, Notice, Owner, Plan, Verdict},
-        rotation::{TrustingPod, Workload},
+        run::{
+            op::ClusterOp,
+            plan::{Chain, Notice, Owner, Plan, Verdict},
+        },
+        state::rotation::{TrustingPod, Workload},
     },
     pki::Ca,
     step::op,

@@ -7,8 +7,8 @@ use super::{
 };
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        plan::{Chain, Owner, Refusal},
+        run::plan::{Chain, Owner, Refusal},
+        spec::etcd::EtcdLayout,
     },
     node::{
         kubelet_files::KUBELET,

@@ -8,7 +8,7 @@ use super::{
     world::{Node, Pair, World},
 };
 use crate::{
-    model::{
+    model::run::{
         op::Late,
         plan::{Chain, Item, Plan, Verdict},
     },

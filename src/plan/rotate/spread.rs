@@ -9,9 +9,11 @@ use super::{
 };
 use crate::{
     model::{
-        facts::ClusterIdentity,
-        op::ClusterOp,
-        plan::{Chain, Item, Owner, Plan, Verdict},
+        run::{
+            op::ClusterOp,
+            plan::{Chain, Item, Owner, Plan, Verdict},
+        },
+        state::facts::ClusterIdentity,
     },
     node::{
         renew,

@@ -2,7 +2,7 @@
 
 use super::{change, item, world::World};
 use crate::{
-    model::plan::{Chain, Plan, Verdict},
+    model::run::plan::{Chain, Plan, Verdict},
     node::rotate,
 };
 

@@ -9,13 +9,14 @@ use time::OffsetDateTime;
 use super::*;
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        facts::ClusterIdentity,
-        live::Cluster,
-        node::NodeSpec,
-        observe::{CommandSeen, Observation, Seen},
-        plan::Item,
-        rotation::{Record, TrustingPod, Workload},
+        run::plan::Item,
+        spec::{etcd::EtcdLayout, node::NodeSpec},
+        state::{
+            facts::ClusterIdentity,
+            live::Cluster,
+            observe::{CommandSeen, Observation, Seen},
+            rotation::{Record, TrustingPod, Workload},
+        },
     },
     node::{self, rotate::FOLDER},
     pki::{SharedPath, SharedPki, bundle},
@@ -192,7 +193,7 @@ impl Lab {
         edit: impl Fn(&mut BTreeMap<NodeName, Observation>),
     ) -> Plan {
         let spec = &self.spec;
-        let mut live = crate::model::live::Live { identity: Some(self.identity.clone()), ..Default::default() };
+        let mut live = crate::model::state::live::Live { identity: Some(self.identity.clone()), ..Default::default() };
         let mut observations = BTreeMap::new();
         for node in &spec.nodes {
             live.nodes.insert(node.name.clone(), Default::default());

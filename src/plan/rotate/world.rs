@@ -5,12 +5,16 @@ use std::collections::BTreeMap;
 use super::{super::basis::Basis, Input, item};
 use crate::{
     model::{
-        cluster::{ClusterSpec, NodeSpec},
-        etcd::EtcdLayout,
-        facts::ClusterIdentity,
-        live::{Cluster, Live},
-        observe::{Observation, Seen},
-        plan::{Chain, Owner, Refusal, Verdict},
+        run::plan::{Chain, Owner, Refusal, Verdict},
+        spec::{
+            cluster::{ClusterSpec, NodeSpec},
+            etcd::EtcdLayout,
+        },
+        state::{
+            facts::ClusterIdentity,
+            live::{Cluster, Live},
+            observe::{Observation, Seen},
+        },
     },
     node::rotate::{CAS, FOLDER, Sight},
     pki::{Ca, SharedPath, Trusted},

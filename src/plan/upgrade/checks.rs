@@ -6,10 +6,9 @@ use std::collections::BTreeSet;
 use super::{Known, Upgrading, may_stay, way::KUBELET_BEHIND};
 use crate::{
     model::{
-        name::NodeName,
-        plan::{Item, Notice, Refusal},
-        release::Release,
-        version::KubeVersion,
+        kubernetes::{release::Release, version::KubeVersion},
+        run::plan::{Item, Notice, Refusal},
+        value::name::NodeName,
     },
     node::upgrade::pod_version,
     pki,
@@ -142,7 +141,7 @@ fn way(upgrading: &Upgrading, versions: &Versions) -> Option<Refusal> {
     None
 }
 
-/// etcd's own rules for upgrades. The table in `model/release.rs` fulfils them, but the inventory may set another version.
+/// etcd's own rules for upgrades. The table in `model/kubernetes/release.rs` fulfils them, but the inventory may set another version.
 fn etcd_version(upgrading: &Upgrading, versions: &Versions) -> Option<Refusal> {
     let tag = render::images::etcd_tag(upgrading.spec);
     let to = numbers(tag)?;

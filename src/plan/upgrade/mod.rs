@@ -38,16 +38,18 @@ use super::{
 use crate::{
     cluster,
     model::{
-        cluster::ClusterSpec,
-        live::{Cluster, Live},
-        name::NodeName,
-        node::NodeSpec,
-        observe::{Observation, Seen},
-        plan::{Chain, Gate, Owner, Plan, Verdict},
-        release::Release,
-        rolling::{RollTerms, Rolling},
-        step::{Action, Step, StepKind},
-        version::KubeVersion,
+        kubernetes::{release::Release, version::KubeVersion},
+        run::{
+            plan::{Chain, Gate, Owner, Plan, Verdict},
+            step::{Action, Step, StepKind},
+        },
+        spec::{cluster::ClusterSpec, node::NodeSpec},
+        state::{
+            live::{Cluster, Live},
+            observe::{Observation, Seen},
+            rolling::{RollTerms, Rolling},
+        },
+        value::name::NodeName,
     },
     node::{self, upgrade::Stage},
     step::op,

@@ -2,7 +2,11 @@
 
 use crate::{
     cluster::coredns,
-    model::{cluster::ClusterSpec, live::Live, plan::Notice, rolling::Edited},
+    model::{
+        run::plan::Notice,
+        spec::cluster::ClusterSpec,
+        state::{live::Live, rolling::Edited},
+    },
 };
 
 pub fn notices(spec: &ClusterSpec, live: &Live, edited: &[Edited]) -> Vec<Notice> {

@@ -4,15 +4,14 @@ use super::{Upgrading, is_preparation, item};
 use crate::{
     cluster,
     model::{
-        cluster::ClusterSpec,
-        etcd::EtcdLayout,
-        name::NodeName,
-        node::NodeSpec,
-        op::{Late, Op},
-        plan::{Item, Verdict},
-        release::Release,
-        step::{Action, Assert, Package, Probe, Step, StepKind},
-        version::KubeVersion,
+        kubernetes::{release::Release, version::KubeVersion},
+        run::{
+            op::{Late, Op},
+            plan::{Item, Verdict},
+            step::{Action, Assert, Package, Probe, Step, StepKind},
+        },
+        spec::{cluster::ClusterSpec, etcd::EtcdLayout, node::NodeSpec},
+        value::name::NodeName,
     },
     node::{
         etcd, kubelet_certificate, strays,

@@ -4,16 +4,19 @@ use self::world::World;
 use super::*;
 use crate::{
     model::{
-        cluster::NodeSpec,
-        drain::{Loss, NodePod, OnBlocked},
-        facts::{Disk, Etcd, EtcdMember},
-        live::{LiveNode, PodSeen},
-        name::ClusterName,
-        node::Role,
-        observe::{FileSeen, PackageSeen},
-        op::{ClusterOp, Work},
-        plan::Verdict,
-        rolling::{Budget, DeadWebhook, MaxUnavailable, Stops},
+        kubernetes::drain::{Loss, NodePod, OnBlocked},
+        run::{
+            op::{ClusterOp, Work},
+            plan::Verdict,
+        },
+        spec::{cluster::NodeSpec, node::Role},
+        state::{
+            facts::{Disk, Etcd, EtcdMember},
+            live::{LiveNode, PodSeen},
+            observe::{FileSeen, PackageSeen},
+            rolling::{Budget, DeadWebhook, MaxUnavailable, Stops},
+        },
+        value::name::ClusterName,
     },
     plan::expand,
     playbook,
@@ -223,7 +226,7 @@ fn restarting_etcd_member_is_waited_for() {
 #[test]
 fn a_witness_has_a_member_of_etcd_and_no_api_server() {
     let mut world = World::new("1.31.13");
-    world.spec.etcd = crate::model::etcd::EtcdLayout::Service;
+    world.spec.etcd = crate::model::spec::etcd::EtcdLayout::Service;
     world.spec.witness = Some(name("w1"));
     let mut etcd = world.seen("cp2").facts.kubernetes.etcd.clone().unwrap();
     etcd.members.push(EtcdMember { id: "w1".into(), name: "w1".into(), ..EtcdMember::default() });
@@ -239,7 +242,7 @@ fn a_witness_has_a_member_of_etcd_and_no_api_server() {
 fn certificates_of_the_etcd_service_are_renewed_in_the_turn_of_their_node() {
     let mut world = World::new("1.31.13");
     assert!(changes(&world.plan(), "cp1").iter().all(|step| !step.starts_with("upgrade.etcd-c")), "kubeadm does that");
-    world.spec.etcd = crate::model::etcd::EtcdLayout::Service;
+    world.spec.etcd = crate::model::spec::etcd::EtcdLayout::Service;
     world.spec.witness = Some(name("w1"));
     let plan = world.plan();
     let of_server = ["upgrade.etcd-client", "upgrade.kubeadm"];
@@ -341,7 +344,7 @@ fn single_control_plane_stays_in_its_proxies() {
     world.seen("cp1").facts.kubernetes.etcd.as_mut().unwrap().members.truncate(1);
     let plan = world.plan();
     assert_eq!(plan.refusals().count(), 0);
-    let diverts = |op: &crate::model::op::Op| {
+    let diverts = |op: &crate::model::run::op::Op| {
         matches!(&op.work, Work::Cluster(ClusterOp::Divert { .. } | ClusterOp::MoveEtcdLeader { .. }))
     };
     assert!(!plan.items().flat_map(|(_, item)| item.verdict.ops()).any(diverts));

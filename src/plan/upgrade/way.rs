@@ -4,7 +4,10 @@ use std::str::FromStr;
 
 use crate::{
     error::{Error, ExitStatus},
-    model::{invalid::Invalid, release::Release, version::KubeVersion},
+    model::{
+        kubernetes::{release::Release, version::KubeVersion},
+        value::invalid::Invalid,
+    },
 };
 
 /// A version, a minor version for its newest patch, or `latest`.

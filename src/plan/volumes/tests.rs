@@ -1,8 +1,10 @@
 use super::*;
 use crate::model::{
-    live::{Cluster, LiveNode},
-    observe::{CommandSeen, Seen},
-    volume::Terms,
+    state::{
+        live::{Cluster, LiveNode},
+        observe::{CommandSeen, Seen},
+    },
+    storage::volume::Terms,
 };
 use crate::render::volumes::tests::spec;
 

@@ -5,8 +5,8 @@ use serde_json::{Map, Value, json};
 use crate::error::{Error, ExitStatus};
 use crate::input;
 use crate::inventory::{catalogue, credentials};
-use crate::model::component::{Component, Content, SecretFile};
-use crate::model::{host_key::HostKey, secret::Secret};
+use crate::model::platform::component::{Component, Content, SecretFile};
+use crate::model::{connection::host_key::HostKey, value::secret::Secret};
 use crate::transport::unattended_key_problem;
 
 /// Its name, in the namespace of the component.

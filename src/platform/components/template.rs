@@ -7,10 +7,10 @@ use minijinja::value::{Rest, Serde};
 use minijinja::{Environment, Error, ErrorKind, State, UndefinedBehavior, Value};
 use serde_json::{Value as Json, json};
 
-use crate::model::cluster::{ClusterSpec, NodeSpec, RuntimeKind};
-use crate::model::component::{Component, files};
-use crate::model::hex::sha256;
-use crate::model::{manifest::Phase, policies};
+use crate::model::platform::component::{Component, files};
+use crate::model::platform::{manifest::Phase, policies};
+use crate::model::spec::cluster::{ClusterSpec, NodeSpec, RuntimeKind};
+use crate::model::value::hex::sha256;
 use crate::render::{proxy, taints};
 
 /// Where the folder `docs` of this version is published. Only a release knows that.

@@ -5,7 +5,7 @@ use serde_json::{Value as Json, json};
 
 use super::*;
 use crate::inventory::{Places, catalogue, parse};
-use crate::model::{manifest::UserSet, pool};
+use crate::model::{capacity::pool, platform::manifest::UserSet};
 use crate::platform::{manifests, programs::Installed};
 use crate::yaml::{Dialect, Reader};
 
@@ -48,7 +48,7 @@ fn every_component_is_valid_and_lists_its_images() {
     let spec = spec(EVERYTHING);
     assert_eq!(sets(&spec).len(), catalogue::all().len());
     for (offer, component) in catalogue::all().iter().zip(&spec.components) {
-        let has_steps = crate::model::component::files::text(&format!("{}/steps.toml", offer.name)).is_some();
+        let has_steps = crate::model::platform::component::files::text(&format!("{}/steps.toml", offer.name)).is_some();
         let has_objects = !read(&[render(&offer.by_default(), None)], &spec)[0].objects.is_empty();
         assert!(has_objects || has_steps, "{}", offer.name);
         assert!(

@@ -3,9 +3,13 @@
 use serde_json::{Value, json};
 
 use super::{Found, Set, check, checked, files::File, unpack};
-use crate::model::chart::{Chart, Hooks, Rendering};
-use crate::model::manifest::{Entry, Source};
-use crate::model::{invalid::Invalid, kinds, live::ObjectRef, version::KubeVersion};
+use crate::model::platform::chart::{Chart, Hooks, Rendering};
+use crate::model::platform::manifest::{Entry, Source};
+use crate::model::{
+    kubernetes::{kinds, version::KubeVersion},
+    state::live::ObjectRef,
+    value::invalid::Invalid,
+};
 use crate::platform::programs::Programs;
 use crate::yaml::{Dialect, Reader};
 

@@ -3,10 +3,10 @@
 use serde_json::Value;
 
 use super::placeholders;
-use crate::model::invalid::Invalid;
-use crate::model::kinds;
-use crate::model::live::ObjectRef;
-use crate::model::version::KubeVersion;
+use crate::model::kubernetes::kinds;
+use crate::model::kubernetes::version::KubeVersion;
+use crate::model::state::live::ObjectRef;
+use crate::model::value::invalid::Invalid;
 
 /// The API group of Kustomize's own files.
 pub const KUSTOMIZE: &str = "kustomize.config.k8s.io/";

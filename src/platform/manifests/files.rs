@@ -7,7 +7,7 @@ use std::{fs, io};
 use super::check::KUSTOMIZE;
 use crate::diag::{Problem, Problems, Span};
 use crate::input::{self, Unreadable};
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 use crate::platform::{components::Rendered, programs::Programs};
 use crate::yaml::{self, Dialect};
 

@@ -3,8 +3,8 @@
 use base64::{Engine, prelude::BASE64_STANDARD};
 use serde_json::Value;
 
-use crate::model::invalid::Invalid;
-use crate::model::manifest::{Manifest, UserSet};
+use crate::model::platform::manifest::{Manifest, UserSet};
+use crate::model::value::invalid::Invalid;
 
 /// Refuses placeholders where they can't be meant: in the name, the namespace and the labels.
 pub fn check(object: &Value) -> Result<(), Invalid> {

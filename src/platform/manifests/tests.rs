@@ -3,7 +3,7 @@ use std::{fs, path::Path};
 use serde_json::json;
 
 use super::*;
-use crate::model::chart::Rendering;
+use crate::model::platform::chart::Rendering;
 
 /// Kustomize "renders" the file `rendered`.
 struct Fake;
@@ -187,7 +187,7 @@ fn digests_depend_only_on_the_object() {
     let text = head("batch/v1", "Job", "name: a, namespace: shop, creationTimestamp: null")
         + "spec:\n  cpu: [1.0, 0.5, 1e3, 0x10, 500m]\n  day: 2026-01-31\n  volumes: [{mode: 0644}]\n  run: |\n    a\n\n    ü\n  say: >-\n    b\n    c\n";
     let sent = r#"{"apiVersion":"batch/v1","kind":"Job","metadata":{"creationTimestamp":null,"name":"a","namespace":"shop"},"spec":{"cpu":[1.0,0.5,1000.0,16,"500m"],"day":"2026-01-31","run":"a\n\nü\n","say":"b c","volumes":[{"mode":420}]}}"#;
-    let digest = &crate::model::hex::sha256(sent)[..16];
+    let digest = &crate::model::value::hex::sha256(sent)[..16];
     for text in [text.clone(), format!("\u{feff}{text}"), text.replace('\n', "\r\n"), sent.to_owned()] {
         assert_eq!(read_text(&text).unwrap()[0].digest(), digest, "{text}");
     }

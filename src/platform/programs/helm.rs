@@ -8,8 +8,11 @@ use std::process::Command;
 
 use super::output;
 use crate::input;
-use crate::model::chart::{Chart, Origin, Published, Rendering, Values};
-use crate::model::{hex::sha256, invalid::Invalid, manifest::Source};
+use crate::model::platform::chart::{Chart, Origin, Published, Rendering, Values};
+use crate::model::{
+    platform::manifest::Source,
+    value::{hex::sha256, invalid::Invalid},
+};
 use crate::platform::cache;
 use crate::yaml::{self, Dialect};
 

@@ -5,7 +5,7 @@ use std::path::{self, Path};
 use std::process::Command;
 
 use super::output;
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 use crate::shell;
 
 /// The programs to try, each with its command.

@@ -12,8 +12,8 @@ use tokio::time::{sleep, timeout};
 
 use crate::error::{Error, ExitStatus};
 use crate::model::{
-    host_key::HostKey,
-    name::{ClusterName, NodeName},
+    connection::host_key::HostKey,
+    value::name::{ClusterName, NodeName},
 };
 
 const LIMIT: Duration = Duration::from_secs(30 * 60);

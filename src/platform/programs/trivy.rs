@@ -8,7 +8,7 @@ use serde_json::Value;
 use time::{Duration, OffsetDateTime, format_description::well_known::Rfc3339};
 
 use crate::error::{Error, ExitStatus};
-use crate::model::{image::ImageRef, scan::Finding};
+use crate::model::{platform::scan::Finding, value::image::ImageRef};
 use crate::{input, yaml};
 
 /// Trivy itself accepts a database of any age if it's told not to update it.

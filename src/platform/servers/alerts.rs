@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::http::{self, HttpError};
-use crate::model::server::Alert;
+use crate::model::platform::server::Alert;
 use crate::transport::Tunnel;
 
 /// `status` must not hang with a node.

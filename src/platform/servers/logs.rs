@@ -8,7 +8,7 @@ use http_body_util::BodyExt;
 use hyper::body::Incoming;
 
 use super::http::{self, HttpError, LARGEST};
-use crate::model::server::LogRow;
+use crate::model::platform::server::LogRow;
 use crate::transport::Tunnel;
 
 pub struct Search<'a> {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 
 use super::http::{self, HttpError};
-use crate::model::load::{History, Size, Usage};
+use crate::model::capacity::load::{History, Size, Usage};
 use crate::transport::Tunnel;
 
 const CPU: &str = r#"container_cpu_usage_seconds_total{job="resources"}"#;

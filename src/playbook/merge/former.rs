@@ -1,7 +1,7 @@
 //! Keeps playbooks working that were written for earlier releases.
 
 use crate::{
-    model::{former, step::StepId},
+    model::{former, run::step::StepId},
     playbook::{Playbook, files},
 };
 

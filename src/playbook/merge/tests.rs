@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{
-    model::step::StepId,
+    model::run::step::StepId,
     playbook::{Given, TemplateKind, builtin, check},
 };
 

@@ -7,12 +7,14 @@ use serde_json::{Value, json};
 use super::START_LIMIT;
 use crate::{
     model::{
-        cluster::{ClusterSpec, NodeMask},
-        encryption,
-        etcd::EtcdLayout,
-        net::{Family, HasFamily},
-        node::NodeSpec,
-        version::KubeadmApi,
+        kubernetes::version::KubeadmApi,
+        spec::{
+            cluster::{ClusterSpec, NodeMask},
+            encryption,
+            etcd::EtcdLayout,
+            node::NodeSpec,
+        },
+        value::net::{Family, HasFamily},
     },
     render::{
         etcd::{loopback_url, seals},

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{
-    model::cluster::{NodeMask, SecurityProfile},
+    model::spec::cluster::{NodeMask, SecurityProfile},
     render::sample,
 };
 

@@ -7,9 +7,9 @@ use super::{
     ManifestSet, api_environment, cluster_role, cluster_role_binding, config_map, daemon_set, field_environment,
     host_path, image_of, mount, read_only_mount, service_account,
 };
-use crate::model::cluster::ClusterSpec;
-use crate::model::image::ImageTag;
-use crate::model::net::Family;
+use crate::model::spec::cluster::ClusterSpec;
+use crate::model::value::image::ImageTag;
+use crate::model::value::net::Family;
 
 const VERSION: &str = "v0.28.11";
 
@@ -182,7 +182,7 @@ fn pod(spec: &ClusterSpec) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::cluster::Mtu;
+    use crate::model::spec::cluster::Mtu;
     use crate::render::sample;
 
     #[test]

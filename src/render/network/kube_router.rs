@@ -6,8 +6,8 @@ use super::{
     ManifestSet, api_environment, cluster_role, cluster_role_binding, daemon_set, field_environment, host_path,
     image_of, mount, read_only_mount, service_account,
 };
-use crate::model::cluster::{ClusterSpec, SecurityProfile};
-use crate::model::net::Family;
+use crate::model::spec::cluster::{ClusterSpec, SecurityProfile};
+use crate::model::value::net::Family;
 
 const REPOSITORY: &str = "docker.io/cloudnativelabs/kube-router";
 /// An inventory may name any version from v2.1.0 on, and an unknown flag is fatal. So only flags of v2.1.0 are passed.

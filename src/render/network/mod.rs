@@ -9,9 +9,9 @@ pub use flannel::VXLAN_OVERHEAD;
 use serde_json::{Map, Value, json};
 
 use super::yaml;
-use crate::model::cluster::{ClusterSpec, NetworkKind};
-use crate::model::hex::sha256;
-use crate::model::image::{ImageRef, ImageTag};
+use crate::model::spec::cluster::{ClusterSpec, NetworkKind};
+use crate::model::value::hex::sha256;
+use crate::model::value::image::{ImageRef, ImageTag};
 
 /// flannel's DaemonSet as `namespace/name`.
 pub const FLANNEL: &str = "kube-flannel/kube-flannel";
@@ -221,7 +221,7 @@ mod tests {
     #[test]
     fn external_endpoint_is_used_by_name() {
         let mut spec = sample::cluster();
-        spec.endpoint.name = crate::model::name::DnsName::new("k8s.example.org").unwrap();
+        spec.endpoint.name = crate::model::value::name::DnsName::new("k8s.example.org").unwrap();
         spec.endpoint.port = 6443;
         let text = text(&spec);
         assert!(text.contains("value: k8s.example.org") && text.contains("value: '6443'"));
@@ -235,7 +235,7 @@ mod tests {
                 .clone()
         };
         let mut other = sample::cluster();
-        other.network.mtu = Some(crate::model::cluster::Mtu::new(1400).unwrap());
+        other.network.mtu = Some(crate::model::spec::cluster::Mtu::new(1400).unwrap());
         assert_ne!(annotation(&sample::cluster()), annotation(&other));
     }
 

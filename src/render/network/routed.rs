@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 
 use super::{ManifestSet, config_map, host_path, kube_router, mount, read_only_mount};
-use crate::model::cluster::ClusterSpec;
+use crate::model::spec::cluster::ClusterSpec;
 
 /// The path of the CNI plugin chain. kube-router adds the node's subnet of the pod network to it.
 const CNI_FILE: &str = "/etc/cni/net.d/10-kuberouter.conflist";
@@ -74,8 +74,8 @@ fn cni_config(spec: &ClusterSpec) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::cluster::Mtu;
-    use crate::model::net::Families;
+    use crate::model::spec::cluster::Mtu;
+    use crate::model::value::net::Families;
     use crate::render::sample;
 
     #[test]

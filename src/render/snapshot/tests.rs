@@ -2,7 +2,7 @@ use std::fs;
 
 use super::*;
 use crate::{
-    model::net::Families,
+    model::value::net::Families,
     render::sample,
     step::testing::{programs, sh_with},
 };

@@ -8,7 +8,7 @@ use std::{
 };
 
 use crate::{
-    model::hex::sha256,
+    model::value::hex::sha256,
     step::testing::{programs, sh_with},
 };
 

@@ -2,7 +2,7 @@
 //! of etcd nor Docker's socket.
 
 use super::{Context, skip_hint};
-use crate::model::{cluster::RuntimeKind, observe::Read, plan::Verdict};
+use crate::model::{run::plan::Verdict, spec::cluster::RuntimeKind, state::observe::Read};
 use crate::step::op;
 
 /// The command that prints curl's profile if it is enforced.

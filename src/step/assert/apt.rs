@@ -3,7 +3,10 @@
 mod others;
 
 use super::{Context, skip_hint};
-use crate::model::{observe::Read, plan::Verdict, step::Package};
+use crate::model::{
+    run::{plan::Verdict, step::Package},
+    state::observe::Read,
+};
 use crate::render::packages;
 use crate::shell;
 use crate::step::{apt, op, packages::matches};

@@ -1,7 +1,7 @@
 //! Clocks must agree, because certificates aren't valid before they were created.
 
 use super::Context;
-use crate::model::plan::Verdict;
+use crate::model::run::plan::Verdict;
 use crate::step::op;
 
 /// kubeadm and kbootstrap backdate certificates by five minutes, but leases and logs need a much smaller difference.

@@ -1,7 +1,7 @@
 //! What must be unique on each machine.
 
 use super::{Context, skip_hint};
-use crate::model::{facts::Facts, plan::Verdict};
+use crate::model::{run::plan::Verdict, state::facts::Facts};
 use crate::step::op;
 
 /// Cloned machines share identifiers that must be unique. The DMI product UUID isn't compared: containers and some hypervisors

@@ -1,7 +1,7 @@
 //! Requirements for the operating system and the hardware.
 
 use super::{Context, skip_hint};
-use crate::model::{observe::Read, plan::Verdict};
+use crate::model::{run::plan::Verdict, state::observe::Read};
 use crate::render::{
     kernel::{MODULES, modules},
     kubeadm,

@@ -10,7 +10,10 @@ mod network;
 mod other_kubernetes;
 
 use super::Context;
-use crate::model::{observe::Read, plan::Verdict, step::Assert};
+use crate::model::{
+    run::{plan::Verdict, step::Assert},
+    state::observe::Read,
+};
 
 /// What must be read for a condition. For most, the facts are enough.
 pub fn reads(assert: Assert) -> Vec<Read> {

@@ -4,13 +4,14 @@ use std::net::IpAddr;
 
 use super::{Context, skip_hint};
 use crate::model::{
-    cluster::{API_SERVER_PORT, EndpointKind, KUBELET_PORT, NetworkKind},
-    etcd::EtcdLayout,
-    facts::Facts,
-    net::{Cidr, Family, HasFamily},
-    node::NodeSpec,
-    observe::Read,
-    plan::Verdict,
+    run::plan::Verdict,
+    spec::{
+        cluster::{API_SERVER_PORT, EndpointKind, KUBELET_PORT, NetworkKind},
+        etcd::EtcdLayout,
+        node::NodeSpec,
+    },
+    state::{facts::Facts, observe::Read},
+    value::net::{Cidr, Family, HasFamily},
 };
 use crate::render::network::{LINKS, VXLAN_OVERHEAD};
 use crate::step::op;

@@ -1,7 +1,11 @@
 //! Refuses machines with another Kubernetes installation.
 
 use super::Context;
-use crate::model::{believed, etcd::EtcdLayout, live::Cluster, plan::Verdict};
+use crate::model::{
+    run::plan::Verdict,
+    spec::etcd::EtcdLayout,
+    state::{believed, live::Cluster},
+};
 use crate::render::network;
 use crate::step::op;
 

@@ -2,12 +2,16 @@
 
 use crate::{
     model::{
-        cluster::{Mtu, NetworkKind},
-        etcd::EtcdLayout,
-        facts::{ClusterIdentity, Disk, Facts, Link, ListeningPort},
-        live::Cluster,
-        net::Families,
-        observe::{CommandSeen, PackageSeen},
+        spec::{
+            cluster::{Mtu, NetworkKind},
+            etcd::EtcdLayout,
+        },
+        state::{
+            facts::{ClusterIdentity, Disk, Facts, Link, ListeningPort},
+            live::Cluster,
+            observe::{CommandSeen, PackageSeen},
+        },
+        value::net::Families,
     },
     step::{
         assert::*,

@@ -3,7 +3,7 @@
 
 use super::{PROBE_S, REMARK};
 use crate::{
-    model::{facts::Firewall, node::NodeSpec, plan::Verdict},
+    model::{run::plan::Verdict, spec::node::NodeSpec, state::facts::Firewall},
     render::firewall,
     shell,
     step::{Context, op},
@@ -71,7 +71,7 @@ fn advice(context: &Context<'_>, other: &NodeSpec, found: Option<&Firewall>) -> 
 mod tests {
     use super::*;
     use crate::{
-        model::{facts::Facts, op::Work},
+        model::{run::op::Work, state::facts::Facts},
         step::testing::{World, programs, reason, sh_with},
     };
 
@@ -122,9 +122,9 @@ mod tests {
     #[test]
     fn closed_port_counts_as_reachable() {
         let mut world = world(None);
-        world.spec.nodes[0].node_ips = crate::model::net::Families::one("127.0.0.1".parse().unwrap());
-        world.spec.nodes[0].role = crate::model::node::Role::Worker;
-        world.spec.nodes[3].role = crate::model::node::Role::ControlPlane;
+        world.spec.nodes[0].node_ips = crate::model::value::net::Families::one("127.0.0.1".parse().unwrap());
+        world.spec.nodes[0].role = crate::model::spec::node::Role::Worker;
+        world.spec.nodes[3].role = crate::model::spec::node::Role::ControlPlane;
         let script = script(world.judge("w1", judge));
         assert!(script.contains("'127.0.0.1 10250 cp1 "), "{script}");
         // No program listens on port 1.

@@ -2,7 +2,10 @@
 //! slow disk keeps losing its leadership, which slows down the whole cluster.
 
 use crate::{
-    model::{etcd::EtcdLayout, op::Op, plan::Change},
+    model::{
+        run::{op::Op, plan::Change},
+        spec::etcd::EtcdLayout,
+    },
     shell,
     step::{Context, op},
 };
@@ -40,7 +43,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        model::op::Work,
+        model::run::op::Work,
         step::testing::{programs, sh_with},
     };
 

@@ -11,10 +11,12 @@ use super::Paths;
 use crate::{
     facts::openpgp::PublicKey,
     model::{
-        observe::{FileSeen, Read, Seen},
-        package::{BUILD_SERVICE_KEY, RepositorySpec},
-        plan::{Notice, Refusal},
-        step::Repository,
+        run::{
+            plan::{Notice, Refusal},
+            step::Repository,
+        },
+        state::observe::{FileSeen, Read, Seen},
+        value::package::{BUILD_SERVICE_KEY, RepositorySpec},
     },
     shell,
 };

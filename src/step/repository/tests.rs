@@ -3,8 +3,8 @@ mod real;
 use crate::{
     facts::openpgp::PublicKey,
     model::{
-        observe::{CommandSeen, PackageSeen},
-        package::KeyFile,
+        state::observe::{CommandSeen, PackageSeen},
+        value::package::KeyFile,
     },
     step::{
         repository::*,

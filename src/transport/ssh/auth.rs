@@ -10,7 +10,7 @@ use russh::keys::agent::client::AgentClient;
 use russh::keys::{Certificate, HashAlg, PrivateKey, PrivateKeyWithHashAlg, PublicKey};
 use tokio::net::UnixStream;
 
-use crate::model::ssh::{Agent, SshTarget};
+use crate::model::connection::ssh::{Agent, SshTarget};
 use crate::transport::Cause;
 
 use super::handler::{Handler, Seen};

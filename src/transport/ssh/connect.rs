@@ -10,7 +10,7 @@ use russh::{Error, Preferred, compression};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
-use crate::model::ssh::SshTarget;
+use crate::model::connection::ssh::SshTarget;
 use crate::transport::{Cause, Stage};
 
 use super::auth::{self, Failed};

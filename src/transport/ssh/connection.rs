@@ -8,7 +8,7 @@ use russh::{Channel, Disconnect, Error};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::{Instant, timeout};
 
-use crate::model::ssh::SshTarget;
+use crate::model::connection::ssh::SshTarget;
 use crate::transport::{Cause, Stage, TransportError};
 
 use super::connect::Login;

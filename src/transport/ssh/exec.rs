@@ -10,7 +10,7 @@ use tokio::io::{AsyncReadExt, ReadHalf, SimplexStream};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-use crate::model::secret::Secret;
+use crate::model::value::secret::Secret;
 use crate::transport::{Cause, Exit, Stage};
 
 use super::handler::Seen;

@@ -6,7 +6,7 @@ use std::time::SystemTime;
 use russh::keys::{Algorithm, Certificate, EcdsaCurve, HashAlg, PublicKey, PublicKeyOrCertificate};
 
 use crate::input;
-use crate::model::ssh::SshTarget;
+use crate::model::connection::ssh::SshTarget;
 use crate::shell;
 use crate::transport::Cause;
 

@@ -10,7 +10,7 @@ use russh::{Channel, ChannelMsg, ChannelOpenFailure, Error};
 use tokio::io::{ReadHalf, SimplexStream};
 use tokio::time::{sleep, timeout};
 
-use crate::model::ssh::SshTarget;
+use crate::model::connection::ssh::SshTarget;
 use crate::transport::stream::{self, EventSender};
 use crate::transport::{Cause, FollowEvent, Stream};
 

@@ -7,7 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 use ring::hmac;
 use russh::keys::{Certificate, PublicKey};
 
-use crate::model::{host_key::HostKey, pattern};
+use crate::model::connection::{host_key::HostKey, pattern};
 
 /// The result of looking up a host's key.
 #[derive(Debug, Clone, PartialEq, Eq)]

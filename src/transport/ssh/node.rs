@@ -7,8 +7,8 @@ use bytes::Bytes;
 use futures::FutureExt;
 use tokio::sync::{mpsc, oneshot};
 
-use crate::model::mode::Mode;
-use crate::model::ssh::Sudo;
+use crate::model::connection::ssh::Sudo;
+use crate::model::value::mode::Mode;
 use crate::transport::stream::{self, Events};
 use crate::transport::{
     Attempt, Dial, Effect, Follow, Held, Limits, Observe, Output, Probe, Script, Stream, TransportError,

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use tokio::sync::Semaphore;
 
-use crate::model::ssh::SshTarget;
+use crate::model::connection::ssh::SshTarget;
 use crate::transport::{Attempt, Cause, Connector, Effect};
 
 use super::connect::{self, Login};

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use crate::model::ssh::Sudo;
+use crate::model::connection::ssh::Sudo;
 use crate::transport::Dial;
 
 /// How much longer the node's own timeout is than ours. It ends scripts that no client waits for any more.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::model::{hex::sha256, mode::Mode};
+use crate::model::value::{hex::sha256, mode::Mode};
 use crate::transport::{Cause, Limits, Output};
 
 /// The slowest supported connection for uploads, in bytes per second.

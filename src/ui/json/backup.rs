@@ -8,9 +8,9 @@ use time::format_description::well_known::Rfc3339;
 use crate::{
     backup::Verified,
     model::{
-        backup::{Archive, Kept, Manifest, Schedule},
-        ca::CaDigest,
-        name::NodeName,
+        spec::ca::CaDigest,
+        storage::backup::{Archive, Kept, Manifest, Schedule},
+        value::name::NodeName,
     },
     ui::BackupRow,
 };

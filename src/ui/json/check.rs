@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use crate::diag::{Located, Problems};
-use crate::model::cluster::{ClusterSpec, NodeSpec};
-use crate::model::net::HasFamily;
+use crate::model::spec::cluster::{ClusterSpec, NodeSpec};
+use crate::model::value::net::HasFamily;
 
 /// The whole document.
 #[derive(Debug, Serialize)]

@@ -2,7 +2,10 @@
 
 use serde::Serialize;
 
-use crate::model::{facts, node::NodeSpec, observe::Observation};
+use crate::model::{
+    spec::node::NodeSpec,
+    state::{facts, observe::Observation},
+};
 
 /// The whole document.
 #[derive(Debug, Serialize)]

@@ -27,7 +27,12 @@ pub use status::status;
 
 use serde::Serialize;
 
-use crate::model::{event::Stamped, former, name::NodeName, scan::Scan, server::LogRow};
+use crate::model::{
+    former,
+    platform::{scan::Scan, server::LogRow},
+    run::event::Stamped,
+    value::name::NodeName,
+};
 use crate::plan::capacity::{autoscale::Decision, cost::Cost};
 
 /// One event (`kbootstrap.event/v1`).
@@ -90,7 +95,7 @@ mod tests {
 
     use super::*;
     use crate::{
-        model::{
+        model::run::{
             event::Event,
             plan::{Chain, Item, Owner, Plan},
             step::StepId,

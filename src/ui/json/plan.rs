@@ -3,8 +3,11 @@
 use serde::Serialize;
 
 use crate::model::{
-    former, op,
-    plan::{self, Gate, Notice, Owner, Refusal, Verdict},
+    former,
+    run::{
+        op,
+        plan::{self, Gate, Notice, Owner, Refusal, Verdict},
+    },
 };
 
 /// A whole plan.

@@ -7,8 +7,8 @@ use serde::Serialize;
 use crate::{
     inventory::catalogue,
     model::{
-        component::{Component, Download},
-        image::ImageRef,
+        platform::component::{Component, Download},
+        value::image::ImageRef,
     },
     platform::artifacts::Artifacts,
 };

@@ -6,9 +6,11 @@ use serde_json::Value;
 use crate::{
     engine::run::account::{Account, ChainAccount, Span},
     model::{
-        event::{Failure, Outcome},
         former,
-        plan::{Gate, Owner},
+        run::{
+            event::{Failure, Outcome},
+            plan::{Gate, Owner},
+        },
     },
 };
 

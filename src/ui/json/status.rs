@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use crate::{
     api::ops::Condition,
-    model::{plan::Notice, server::Alert},
+    model::{platform::server::Alert, run::plan::Notice},
     ui,
 };
 

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use super::nodes;
 use crate::{
-    model::plan::{Owner, Plan, Verdict},
+    model::run::plan::{Owner, Plan, Verdict},
     ui::{Paint, indented},
 };
 

@@ -4,12 +4,11 @@ use std::time::Instant;
 
 use kbootstrap::{
     model::{
-        cluster::{ClusterSpec, NodeSpec, Role},
-        live::Cluster,
-        name::ClusterName,
-        observe::Observation,
-        plan::Verdict,
-        release::Release,
+        kubernetes::release::Release,
+        run::plan::Verdict,
+        spec::cluster::{ClusterSpec, NodeSpec, Role},
+        state::{live::Cluster, observe::Observation},
+        value::name::ClusterName,
     },
     plan::{self, expand},
     playbook,

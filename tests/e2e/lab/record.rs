@@ -7,7 +7,7 @@ use std::process::{Output, Stdio};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use kbootstrap::model::{live::Cluster, observe::Observation};
+use kbootstrap::model::state::{live::Cluster, observe::Observation};
 
 use super::Lab;
 use crate::recording::Recording;

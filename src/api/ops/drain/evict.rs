@@ -8,8 +8,8 @@ use ::kube::core::Status;
 use futures::future::join_all;
 
 use crate::api::ops::session::Session;
-use crate::api::{KubeError, eviction, partial::Pod};
-use crate::model::drain::NodePod;
+use crate::api::{KubeError, maintenance::eviction, state::partial::Pod};
+use crate::model::kubernetes::drain::NodePod;
 
 /// Requests in flight at once.
 const AT_ONCE: usize = 16;

@@ -3,8 +3,8 @@ use std::{fs, os::unix::fs::PermissionsExt};
 use super::*;
 use crate::{
     model::{
-        cluster::{ClusterSpec, SecurityProfile},
-        observe::CommandSeen,
+        spec::cluster::{ClusterSpec, SecurityProfile},
+        state::observe::CommandSeen,
     },
     render::{
         self,

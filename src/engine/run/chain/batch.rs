@@ -6,11 +6,13 @@ use super::{End, Walk, again};
 use crate::{
     exec::{Batch, BatchError, BatchEvent, LateFile, Link, LockError, NOT_LOCKED},
     model::{
-        event::{Event, Outcome},
-        name::NodeName,
-        op::{Late, Op},
-        plan::{Item, Owner},
-        step::StepId,
+        run::{
+            event::{Event, Outcome},
+            op::{Late, Op},
+            plan::{Item, Owner},
+            step::StepId,
+        },
+        value::name::NodeName,
     },
     transport::{Limits, Script},
 };

@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use super::{Blocker, End, Walk};
-use crate::model::{
+use crate::model::run::{
     event::{Event, Failure, Outcome},
     op::{Impact, Op},
     plan::{Gate, Item, Owner},

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::{End, Walk, again};
 use crate::{
     exec::{RebootError, reboot},
-    model::{
+    model::run::{
         op::Op,
         plan::{Item, Owner},
     },

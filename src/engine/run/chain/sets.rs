@@ -4,10 +4,12 @@ use std::collections::BTreeSet;
 
 use super::{End, Walk};
 use crate::model::{
-    event::Failure,
-    manifest::SetChange,
-    op::{ClusterOp, Op, Work},
-    plan::Item,
+    platform::manifest::SetChange,
+    run::{
+        event::Failure,
+        op::{ClusterOp, Op, Work},
+        plan::Item,
+    },
 };
 
 /// Whether an item changes sets, and nothing else.

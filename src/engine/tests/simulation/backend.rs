@@ -25,7 +25,7 @@ impl Backend for Shared {
         async { Ok(Vec::new()) }.boxed_local()
     }
 
-    fn claims<'a>(&'a self, _: &'a Desired, _: &'a Survey) -> Asking<'a, crate::model::volume::Claims> {
+    fn claims<'a>(&'a self, _: &'a Desired, _: &'a Survey) -> Asking<'a, crate::model::storage::volume::Claims> {
         async { Ok(BTreeMap::new()) }.boxed_local()
     }
 

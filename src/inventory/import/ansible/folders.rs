@@ -9,7 +9,7 @@ use super::vars::{VAULT, Vars};
 use crate::input;
 use crate::inventory::import::{value, within};
 use crate::inventory::new::NewInventory;
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// Of the files for one name, Ansible reads only the first in this order.
 const ENDINGS: [&str; 4] = ["", ".yml", ".yaml", ".json"];

@@ -2,7 +2,7 @@
 
 use std::net::Ipv6Addr;
 
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// How many hosts all ranges of an inventory may stand for.
 pub const IN_RANGES: usize = 100_000;

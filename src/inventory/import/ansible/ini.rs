@@ -7,7 +7,7 @@ use super::vars::Vars;
 use crate::inventory::import::value::Value;
 use crate::inventory::import::within;
 use crate::inventory::ssh_config::{Rules, words};
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// Reads all lines.
 ///

@@ -8,7 +8,7 @@ use indexmap::IndexMap;
 use super::hosts;
 use super::vars::Vars;
 use crate::inventory::import::value::Value;
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// The group that all others are in.
 pub const ALL: usize = 0;

@@ -129,7 +129,8 @@ fn fuzz_ini() {
         let left_out = all.hosts.keys().filter(|host| noted.contains(host.as_str())).count();
         let has_jump = new.machines.iter().any(|machine| machine.login.jump.is_some());
         assert!(new.machines.len() + left_out + usize::from(has_jump) >= all.hosts.len());
-        let written: toml::Table = new.text("lab", crate::model::version::KubeVersion::new(30, 14)).parse().unwrap();
+        let written: toml::Table =
+            new.text("lab", crate::model::kubernetes::version::KubeVersion::new(30, 14)).parse().unwrap();
         let nodes = written["node"].as_array().unwrap();
         let addresses = nodes.iter().map(|node| node["address"].as_str().unwrap());
         assert!(addresses.eq(new.machines.iter().map(|machine| machine.address.as_str())));

@@ -4,7 +4,7 @@ use super::inventory::{ALL, Inventory};
 use super::vars::Vars;
 use crate::inventory::import::value::{self, Mapping, Value};
 use crate::inventory::import::within;
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// The key that only the output of `--list` has. There, hosts and children are lists.
 pub const META: &str = "_meta";

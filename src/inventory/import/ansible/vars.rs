@@ -9,7 +9,7 @@ use crate::inventory::import::value::Value;
 use crate::inventory::import::{add_key, go_through};
 use crate::inventory::new::{Login, NewInventory, NewMachine};
 use crate::inventory::ssh_config::{Arguments, Rules, port, words};
-use crate::model::invalid::Invalid;
+use crate::model::value::invalid::Invalid;
 
 /// How encrypted files and values begin.
 pub const VAULT: &str = "$ANSIBLE_VAULT;";

@@ -1,6 +1,6 @@
 use super::*;
 use crate::{
-    model::{facts::EtcdMember, observe::UnitSeen},
+    model::state::{facts::EtcdMember, observe::UnitSeen},
     step::testing::{World, change, in_no_time, kinds, programs, reason, script, sh_with},
 };
 

@@ -4,9 +4,11 @@ use std::{fs, path::Path};
 
 use crate::{
     model::{
-        observe::UnitSeen,
-        op::{Late, Work},
-        plan::{Change, Verdict},
+        run::{
+            op::{Late, Work},
+            plan::{Change, Verdict},
+        },
+        state::observe::UnitSeen,
     },
     node::etcd::{conversion::is_under_way, takeover::*},
     step::testing::{World, in_no_time, programs, sh_with},

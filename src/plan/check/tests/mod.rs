@@ -6,7 +6,7 @@ use rand::{SeedableRng, rngs::StdRng};
 
 use super::*;
 use crate::{
-    model::{
+    model::run::{
         op::{Excuse, Op},
         plan::Opens,
     },

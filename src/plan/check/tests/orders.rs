@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rand::{Rng, SeedableRng, rngs::StdRng, seq::IndexedRandom};
 
 use super::{Fault, change, check};
-use crate::model::{
+use crate::model::run::{
     op::Impact,
     plan::{Chain, Gate, Owner, Plan, Verdict},
 };

@@ -10,12 +10,16 @@ use super::{
 };
 use crate::{
     model::{
-        etcd::EtcdLayout,
-        live::Cluster,
-        observe::Observation,
-        op::Impact,
-        plan::{Chain, Gate, Owner, Plan},
-        rolling::{MaxUnavailable, RollTerms, Rolling},
+        run::{
+            op::Impact,
+            plan::{Chain, Gate, Owner, Plan},
+        },
+        spec::etcd::EtcdLayout,
+        state::{
+            live::Cluster,
+            observe::Observation,
+            rolling::{MaxUnavailable, RollTerms, Rolling},
+        },
     },
     plan::{build, convert, defrag, encryption, remove, renew, reset, upgrade},
     render,

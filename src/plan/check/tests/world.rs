@@ -11,15 +11,19 @@ use serde_json::json;
 
 use crate::{
     model::{
-        cluster::{ClusterSpec, NodeSpec, Role},
-        encryption::EncryptionProvider,
-        etcd::EtcdLayout,
-        facts::{ClusterIdentity, Disk, Encryption, EncryptionFile, Etcd, EtcdMember},
-        live::{Cluster, Live, LiveNode, PodSeen},
-        name::{ClusterName, NodeName},
-        observe::{CommandSeen, Observation, PackageSeen, Seen, UnitSeen},
-        release::Release,
-        step::{Action, Step, StepKind},
+        kubernetes::release::Release,
+        run::step::{Action, Step, StepKind},
+        spec::{
+            cluster::{ClusterSpec, NodeSpec, Role},
+            encryption::EncryptionProvider,
+            etcd::EtcdLayout,
+        },
+        state::{
+            facts::{ClusterIdentity, Disk, Encryption, EncryptionFile, Etcd, EtcdMember},
+            live::{Cluster, Live, LiveNode, PodSeen},
+            observe::{CommandSeen, Observation, PackageSeen, Seen, UnitSeen},
+        },
+        value::name::{ClusterName, NodeName},
     },
     node,
     pki::SharedPath,

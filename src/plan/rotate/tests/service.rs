@@ -1,7 +1,7 @@
 //! etcd as a service, with a witness.
 
 use super::*;
-use crate::model::op::Late;
+use crate::model::run::op::Late;
 
 /// Two control planes, a witness, and a worker without a member.
 fn spec() -> ClusterSpec {

@@ -127,7 +127,7 @@ impl World {
             steps.retain(|step| wanted.contains(&step.id.as_str()));
             for step in &mut steps {
                 // These machines have only Kubernetes' own packages, and the runtime where it matters.
-                if let crate::model::step::StepKind::Packages(wishes) = &mut step.kind {
+                if let crate::model::run::step::StepKind::Packages(wishes) = &mut step.kind {
                     wishes.retain(|wish| {
                         let package = &wish.package;
                         let runtime = package.name == "containerd" && package.version.is_some();

@@ -1,7 +1,7 @@
 //! What others have installed in the way of the packages of a node.
 
 use crate::{
-    model::{observe::Read, plan::Refusal},
+    model::{run::plan::Refusal, state::observe::Read},
     render::packages,
     step::{Context, assert::skip_hint, packages::matches},
 };
@@ -70,7 +70,7 @@ fn rival(context: &Context<'_>) -> Option<(String, String)> {
 mod tests {
     use super::*;
     use crate::{
-        model::observe::{CommandSeen, PackageSeen},
+        model::state::observe::{CommandSeen, PackageSeen},
         step::testing::World,
     };
 

@@ -8,7 +8,7 @@ use std::{
 
 use crate::{
     facts::openpgp::PublicKey,
-    model::{observe::CommandSeen, package::KeyFile},
+    model::{state::observe::CommandSeen, value::package::KeyFile},
     step::{
         repository::*,
         testing::{World, change, programs, reason, script as text, sh_with, text_file},

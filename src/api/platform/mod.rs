@@ -1,0 +1,6 @@
+//! The objects of components and manifests in the cluster.
+
+pub(crate) mod manifests;
+pub(crate) mod prune;
+pub(super) mod replicas;
+pub(super) mod served;

@@ -23,6 +23,42 @@
 //! The wanted state, the observed state, the plan and its effects are separate types. There is no state file: after a crash,
 //! the same command observes the machines and continues.
 //!
+//! # Where each feature is
+//!
+//! Paths are in `src`, apart from those in `playbooks`. A command that changes a cluster also has a file in
+//! `engine/workflows/`.
+//!
+//! | feature | start with | then |
+//! | --- | --- | --- |
+//! | up, plan | `cli/up.rs`, `cli/plan.rs`, `engine/workflows/up.rs` | `plan/build.rs`, `playbooks/up.toml`, `node/init.rs`, `node/join.rs`, `node/promote.rs` |
+//! | preflight | `cli/preflight.rs`, `engine/preflight.rs` | `step/assert/`, `step/probe.rs` |
+//! | init, imports | `cli/init.rs` | `inventory/new.rs`, `inventory/import/` |
+//! | SSH, ssh, exec | `cli/ssh.rs`, `cli/exec.rs` | `model/connection/`, `inventory/ssh_config.rs`, `transport/ssh/` |
+//! | kubeconfig | `cli/kubeconfig.rs` | `api/credentials/` |
+//! | status | `cli/status.rs` | `plan/damage.rs`, `api/state/`, `api/ops/condition.rs` |
+//! | node, reset | `cli/node/`, `cli/reset.rs` | `plan/remove.rs`, `plan/fence.rs`, `plan/reset.rs`, `node/leave.rs`, `api/ops/leave.rs` |
+//! | upgrade | `cli/upgrade.rs` | `plan/upgrade/`, `plan/roll/`, `node/upgrade/`, `api/maintenance/` |
+//! | patch, reboot | `cli/maintain.rs` | `plan/patch.rs`, `plan/reboot.rs`, `plan/roll/`, `node/patch.rs`, `node/reboot.rs` |
+//! | drains | `cli/drain.rs` | `model/kubernetes/drain.rs`, `api/ops/drain.rs` |
+//! | etcd, witness | `cli/etcd/` | `plan/layout.rs`, `plan/repair.rs`, `plan/recover.rs`, `plan/convert/`, `plan/defrag.rs`, `node/etcd/`, `render/etcd.rs` |
+//! | certificates | `cli/certs/` | `plan/expiry.rs`, `plan/renew.rs`, `plan/rotate/`, `pki/`, `node/renew.rs`, `node/rotate/` |
+//! | encryption | `cli/secrets/` | `plan/encryption.rs`, `node/encryption.rs`, `api/ops/encryption.rs` |
+//! | backup, restore | `cli/backup.rs`, `cli/restore.rs` | `model/storage/`, `plan/restore.rs`, `backup/`, `render/schedule.rs`, `node/restore.rs` |
+//! | volumes | `cli/volume.rs` | `plan/volumes.rs`, `node/volumes.rs`, `render/volumes.rs`, `api/storage/` |
+//! | API endpoint | `render/endpoint.rs`, `render/virtual_ip.rs` | `node/virtual_ip.rs` |
+//! | pod network, DNS | `render/network/`, `render/coredns.rs` | `cluster/network.rs`, `cluster/coredns.rs` |
+//! | firewall | `plan/firewall.rs`, `render/firewall.rs` | `facts/firewall.rs` |
+//! | platform components | `cli/platform/` | `inventory/catalogue.rs`, `playbooks/platform/`, `platform/components.rs` |
+//! | manifests, charts | `platform/manifests/`, `cluster/manifests.rs` | `platform/programs/helm.rs`, `api/platform/` |
+//! | monitoring, logs | `cli/open.rs`, `cli/logs.rs` | `playbooks/platform/monitoring/`, `playbooks/platform/logs/`, `platform/servers/`, `node/metrics.rs` |
+//! | GitOps | `playbooks/platform/gitops/` | `inventory/catalogue/git.rs` |
+//! | policies | `playbooks/platform/policies/` | `model/platform/policies.rs` |
+//! | hardening, audit | `cli/audit/` | `render/security.rs`, `node/policies.rs` |
+//! | scan | `cli/scan.rs` | `model/platform/scan.rs`, `platform/programs/trivy.rs` |
+//! | cost | `cli/cost.rs` | `plan/capacity/cost.rs`, `api/capacity/load.rs` |
+//! | autoscale | `cli/autoscale.rs` | `plan/capacity/`, `model/capacity/`, `platform/programs/machines.rs`, `api/capacity/` |
+//! | runs, report | `cli/runs.rs`, `cli/report.rs` | `engine/run/journal.rs`, `ui/report.rs` |
+//!
 //! # Where to add things
 //!
 //! | to add | start in |

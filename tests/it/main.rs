@@ -17,6 +17,7 @@ mod init;
 mod inventory;
 mod kbootstrap;
 mod language;
+mod map;
 mod memory;
 mod never_panics;
 mod node;

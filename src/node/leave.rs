@@ -7,6 +7,7 @@
 mod clean;
 mod rules;
 
+use self::clean::FOLDERS;
 use super::kubeadm::{refuse_over_state, set_aside_script};
 pub use crate::step::write::ASIDE;
 use crate::{
@@ -23,9 +24,6 @@ use crate::{
 /// The id of the read ([`Read::Command`](crate::model::state::observe::Read)) that finds leftovers: the id of a step with
 /// [`finding`] as its check.
 pub const FOUND: &str = "leave.found";
-
-/// Shell functions that delete nothing through a mount.
-const FOLDERS: &str = include_str!("leave/folders.sh");
 
 /// Includes removing all pods and their sandboxes.
 const RESET_S: u32 = 420;

@@ -1,6 +1,6 @@
 //! What a cluster leaves on a node apart from its state: how to find it and how to remove it.
 
-use super::{FOLDERS, rules};
+use super::rules;
 use crate::{
     model::{
         spec::{
@@ -17,6 +17,9 @@ use crate::{
     shell,
     step::{apt, write},
 };
+
+/// Shell functions that delete nothing through a mount.
+pub(super) const FOLDERS: &str = include_str!("folders.sh");
 
 /// Files and folders that belong only to kbootstrap or its pod network.
 const OWN: &[&str] = &[

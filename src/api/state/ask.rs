@@ -12,7 +12,7 @@ use crate::model::state::live::{Live, ObjectRef};
 /// Reads the state of the cluster through `link`, with the credentials found on a control plane. Compares the user's manifests,
 /// if the running command changes them.
 ///
-/// Every error becomes [`Answer::Failed`]: [`classify`](super::classify) decides what it means.
+/// Every error becomes [`Answer::Failed`]: [`classify`](crate::api::classify) decides what it means.
 pub async fn ask(
     link: Arc<Link>,
     admin_conf: Option<&AdminConf>,

@@ -60,9 +60,11 @@ pub fn judge(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
         let rejected = late.iter().filter(|it| is_rejected(it, there)).count();
         let (mut lines, applied) = compare(late, there, &mut changes.disrupts);
         let change = SetChange { gone: gone(set.name.as_str()), ..change_of(set, &applied) };
+        // A component may have only steps on hosts. Then it has no record.
+        let is_finished = set.objects.is_empty() || there.finished.contains(set.name.as_str());
         if !compare(early, there, &mut Vec::new()).0.is_empty() {
             lines.push("~ its workloads become ready".to_owned());
-        } else if lines.is_empty() && change.gone.is_empty() && !there.finished.contains(set.name.as_str()) {
+        } else if lines.is_empty() && change.gone.is_empty() && !is_finished {
             lines.push("~ the last run didn't finish, or the set didn't become ready".to_owned());
         }
         changes.add(lines, if set.phase == Phase::PodNetwork { "finish" } else { "apply" }, change, rejected);
@@ -256,6 +258,11 @@ mod tests {
         assert_eq!(change.ops.len(), 1, "{change:?}");
         let Work::Cluster(ClusterOp::ApplySet(set)) = change.ops[0].work.clone() else { panic!("{change:?}") };
         (change, set)
+    }
+
+    #[test]
+    fn set_without_objects_needs_no_record() {
+        assert!(matches!(judged(vec![set(&[])], Some(&Live::default()), false), Verdict::Satisfied));
     }
 
     #[test]

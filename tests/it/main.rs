@@ -16,6 +16,7 @@ mod imports;
 mod init;
 mod inventory;
 mod kbootstrap;
+mod lab_assets;
 mod language;
 mod map;
 mod memory;

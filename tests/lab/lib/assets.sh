@@ -26,9 +26,11 @@ releases() {
   done
 }
 
-# Reads assets/list, where each asset comes after those that it needs, and computes all digests.
+# Reads assets/list, where each asset comes after those that it needs, and computes all digests. Most of them depend on the keys,
+# so they are computed again until the keys exist.
 read_assets() {
-  [ ${#ASSET_NAMES[@]} = 0 ] || return 0
+  [ "${ASSET_DIGEST[keys]-none}" = none ] || return 0
+  ASSET_NAMES=() ASSET_DEFAULT=()
   local name recipe needs title default=1
   while IFS='|' read -r name recipe needs title; do
     # Remove the padding of the column.

@@ -15,7 +15,6 @@ make_keys() {
     mv "$folder" "$LAB_CACHE/keys-$(tr A-F a-f < "$folder/fingerprint" | cut -c1-12)"
   fi
   drop_lock
-  ASSET_NAMES=() ASSET_DEFAULT=()
   read_assets
 }
 

@@ -140,15 +140,15 @@ struct ImageVolume {
 
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
-struct EmptyDir {
+pub(in crate::api) struct EmptyDir {
     /// Empty for the node's disk. In memory, the content wouldn't survive a reboot either.
-    medium: String,
+    pub medium: String,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-struct Claim {
-    claim_name: String,
+pub(in crate::api) struct Claim {
+    pub claim_name: String,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]

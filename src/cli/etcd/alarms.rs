@@ -13,8 +13,7 @@ use crate::{
 /// Show active alarms of etcd
 ///
 /// `nospace` means that etcd is full and refuses writes: run `kbootstrap etcd defrag`. `corrupt` means that the members' data
-/// differs: replace the member (`kbootstrap node replace`), or restore a backup. The exit status is 1 if there is an alarm or a
-/// member doesn't answer.
+/// differs: restore a backup. The exit status is 1 if there is an alarm or a member doesn't answer.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: kbootstrap etcd alarms")]
 pub struct Alarms {

@@ -9,6 +9,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use super::{Condition, Quantities};
+use crate::api::state::partial::{Claim, EmptyDir};
 use crate::api::storage::volume::PersistentVolume;
 use crate::api::{maintenance::node_pods::Budget, state::resource::resource};
 use crate::model::capacity::load::{self, Resources, Waiting};
@@ -113,18 +114,6 @@ struct Volume {
     empty_dir: Option<EmptyDir>,
     host_path: Option<IgnoredAny>,
     persistent_volume_claim: Option<Claim>,
-}
-
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(default)]
-struct EmptyDir {
-    medium: String,
-}
-
-#[derive(Clone, Debug, Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct Claim {
-    claim_name: String,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]

@@ -58,7 +58,7 @@ pub fn desired(machines: &Machines) -> Result<Desired, Failure> {
 pub fn desired_with_manifests(machines: &Machines) -> Result<Desired, Failure> {
     let mut spec = machines.inventory.spec()?;
     let sets = manifests::read(&components::complete(&spec)?, &spec.manifests, spec.release.kubernetes, &Installed);
-    spec.sets = Some(sets.map_err(Failure::Problems)?);
+    spec.sets = Some(sets.map_err(Failure::Problems)?.into());
     Ok(means(&spec, machines)?.desired(spec))
 }
 

@@ -34,9 +34,9 @@ const PRIVATE: [&str; 5] = ["binaryData", "data", "env", "stringData", "io/last-
 pub fn judge_network(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
     let own = network::sets(spec);
     let states = network::states(&own, live);
-    let (sets, mut changes) = match &spec.sets {
+    let (sets, mut changes) = match spec.sets.as_deref() {
         Some(sets) if own.is_empty() => (sets, Changes::new(live)),
-        _ => (&own, Changes { there: &states, kind: "cluster.apply", limit_s: OWN_LIMIT_S, ..Changes::new(live) }),
+        _ => (&own[..], Changes { there: &states, kind: "cluster.apply", limit_s: OWN_LIMIT_S, ..Changes::new(live) }),
     };
     for set in sets {
         let there = changes.there;
@@ -50,7 +50,7 @@ pub fn judge_network(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
 }
 
 pub fn judge(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
-    let Some(sets) = &spec.sets else { return Verdict::Satisfied };
+    let Some(sets) = spec.sets.as_deref() else { return Verdict::Satisfied };
     let mut changes = Changes::new(live);
     let there = changes.there;
     let gone = |set: &str| there.left.get(set).filter(|_| spec.prune).cloned().unwrap_or_default();
@@ -248,7 +248,7 @@ mod tests {
 
     fn judged(sets: Vec<UserSet>, live: Option<&Live>, prune: bool) -> Verdict {
         let mut spec = testing::spec();
-        (spec.sets, spec.prune) = (Some(sets), prune);
+        (spec.sets, spec.prune) = (Some(sets.into()), prune);
         judge(&spec, live)
     }
 
@@ -370,7 +370,7 @@ mod tests {
         live.sets.left.insert("shop".into(), vec![ObjectRef::of(&object("ConfigMap", "c")).unwrap()]);
         let mut spec = testing::spec();
         spec.network.kind = crate::model::spec::cluster::NetworkKind::None;
-        spec.sets = Some(vec![network.clone()]);
+        spec.sets = Some([network.clone()].into());
         let early = testing::change(judge_network(&spec, Some(&live)));
         assert_eq!(early.diff, ["shop:", "+ ConfigMap/shop/a"]);
         assert!(matches!(&early.ops[0].work, Work::Cluster(ClusterOp::ApplySet(SetChange { finishes: false, .. }))));

@@ -284,7 +284,7 @@ mod tests {
         let own = ["network", "identity", "config", "coredns", "tokens", "health-check"]
             .map(|name| format!("cluster.{name}"));
         assert_eq!(ids(&spec), own);
-        spec.sets = Some(Vec::new());
+        spec.sets = Some([].into());
         assert_eq!(ids(&spec), [&own[..], &["platform.manifests".to_owned()]].concat());
     }
 }

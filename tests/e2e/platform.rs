@@ -43,6 +43,22 @@ fn planned(lab: &Lab) -> Vec<String> {
     lines.map(str::to_owned).collect()
 }
 
+/// The plan reads only the metadata of definitions, so this shows that the API server records each kind of change there.
+fn changed_definition_is_repaired(lab: &Lab) {
+    let schema = "/spec/versions/0/schema/openAPIV3Schema/properties/spec/properties/dishes/type";
+    for (patch, shown) in [
+        (format!(r#"{{"op":"replace","path":"{schema}","value":"number"}}"#), "type: found number, wanted integer"),
+        (r#"{"op":"remove","path":"/spec/names/shortNames"}"#.to_owned(), "spec.names.shortNames: found nothing"),
+    ] {
+        lab.kubectl("cp1", &format!("patch crd menu.example.com --type json -p '[{patch}]'")).success();
+        let planned = planned(lab);
+        assert!(planned.len() == 1 && planned[0].contains(shown), "{planned:?}");
+        up(lab, &[]);
+    }
+    let plan = lab.kb("plan -vv");
+    assert!(plan.stderr.contains("/customresourcedefinitions") && !plan.stderr.contains("/menu.example.com"), "{plan}");
+}
+
 /// The spec of a pod can't change, and the API server quotes the old and the new one.
 fn rejected_manifest_fails_the_plan(lab: &Lab) {
     let pod = "-n shop run once --image=none --env=CODE=hunter2";
@@ -81,6 +97,7 @@ pub fn a_folder_of_manifests_is_applied_repaired_and_removed(lab: &Lab) {
     up(lab, &[]);
     assert_eq!((get("deployment web -o jsonpath='{.spec.replicas}'"), version()), ("2".to_owned(), before));
 
+    changed_definition_is_repaired(lab);
     rejected_manifest_fails_the_plan(lab);
 
     // A field that leaves its manifest leaves the cluster.

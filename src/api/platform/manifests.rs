@@ -3,18 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ::kube::Client;
-use ::kube::api::{Api, DynamicObject, ListParams, Patch, PatchParams, TypeMeta};
-use futures::future::join_all;
+use ::kube::api::{Api, ListParams, Patch, PatchParams};
+use futures::{FutureExt, future::join_all};
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::Value;
 
+use super::listed::{Listed, json, listed};
 use super::prune;
 use super::served::served;
 use crate::api::KubeError;
 use crate::api::state::view::{FIELD_MANAGER, SYSTEM, dynamic_with};
 use crate::model::kubernetes::subset::{changes, differences};
 use crate::model::platform::manifest::{
-    DIGEST, LiveSets, Manifest, RECORD, Record, SET, State, UserSet, check_namespace,
+    DIGEST, LiveSets, Manifest, RECORD, Record, SET, State, UserSet, check_namespace, matches,
 };
 use crate::model::platform::policies;
 use crate::model::state::live::ObjectRef;
@@ -34,11 +35,12 @@ const OWNERS: [(&str, &str); 3] = [
 /// # Errors
 /// The records can't be read.
 pub(in crate::api) async fn sets(client: &Client, wanted: &[UserSet]) -> Result<LiveSets, KubeError> {
-    let records = records(client).await?;
     let manifests: Vec<&Manifest> = wanted.iter().flat_map(|set| &set.objects).collect();
-    let mut listed = listed(client, &manifests).await;
-    let is_edited =
-        |it: &&Manifest| listed.get(&it.name).is_some_and(|now| now["metadata"]["annotations"][DIGEST] != it.digest());
+    let (records, mut listed) = tokio::try_join!(records(client), listed(client, &manifests).map(Ok))?;
+    let is_edited = |it: &&Manifest| match listed.get(&it.name) {
+        Some(Listed::Whole(now)) => now["metadata"]["annotations"][DIGEST] != it.digest(),
+        Some(Listed::AsApplied(_)) | None => false,
+    };
     let policy_changes = manifests.iter().filter(|it| it.name.name == policies::REGISTRIES).any(is_edited);
     let found = manifests.iter().map(|it| state(client, it, listed.remove(&it.name), &records, policy_changes));
     let found = join_all(found).await;
@@ -71,47 +73,25 @@ pub(crate) async fn records(client: &Client) -> Result<BTreeMap<String, Record>,
     Ok(list.items.into_iter().filter_map(record).collect())
 }
 
-/// The objects of these manifests that exist, read with one request per kind: a platform has hundreds of objects. Some may be
-/// missing, because they don't have the label of a set, or because their kind can't be listed.
-async fn listed(client: &Client, manifests: &[&Manifest]) -> BTreeMap<ObjectRef, Value> {
-    let kinds: BTreeMap<(&str, &str), &ObjectRef> =
-        manifests.iter().map(|it| ((it.name.api_version.as_str(), it.name.kind.as_str()), &it.name)).collect();
-    let lists = join_all(kinds.into_values().map(|name| list(client, name))).await;
-    lists.into_iter().flatten().flatten().collect()
-}
-
-/// All objects of the same kind that have the label of a set.
-async fn list(client: &Client, name: &ObjectRef) -> Option<Vec<(ObjectRef, Value)>> {
-    let (resource, _) = served(client, name).await.ok()??;
-    let api: Api<DynamicObject> = Api::all_with(client.clone(), &resource);
-    let list = api.list(&ListParams::default().labels(SET)).await.ok()?;
-    // The objects in a list of a built-in kind don't repeat their type.
-    let types = TypeMeta { api_version: resource.api_version, kind: resource.kind };
-    let named = |object: DynamicObject| {
-        let object = json(DynamicObject { types: Some(types.clone()), ..object });
-        Some((ObjectRef::of(&object)?, object))
-    };
-    Some(list.items.into_iter().filter_map(named).collect())
-}
-
 /// Compares an object with its manifest. If they seem to differ, a dry run decides: the API server fills in defaults, writes
 /// values in its own form, and removes fields that left the manifest.
 async fn state(
     client: &Client,
     manifest: &Manifest,
-    listed: Option<Value>,
+    listed: Option<Listed>,
     records: &BTreeMap<String, Record>,
     policy_changes: bool,
 ) -> Result<State, KubeError> {
     let Manifest { name, object, .. } = manifest;
     let now = match listed {
-        Some(now) => Some(now),
+        Some(Listed::AsApplied(now)) => return Ok(owner(object, &now).map_or(State::Same, State::Owned)),
+        Some(Listed::Whole(now)) => Some(now),
         None => get(client, name).await?,
     };
     if let Some(tool) = now.as_ref().and_then(|now| owner(object, now)) {
         return Ok(State::Owned(tool));
     }
-    if now.as_ref().is_some_and(|now| differences(object, now).is_empty()) {
+    if now.as_ref().is_some_and(|now| matches(object, now)) {
         return Ok(State::Same);
     }
     let then = match apply(client, name, object, true).await {
@@ -225,11 +205,6 @@ fn keep_replicas(object: &mut Value, live: Option<&Value>) {
     if let (Some(replicas), Some(spec)) = (replicas, spec) {
         spec.insert("replicas".to_owned(), replicas.clone());
     }
-}
-
-fn json(mut object: DynamicObject) -> Value {
-    object.metadata.managed_fields = None;
-    serde_json::to_value(object).expect("what was read as JSON can be written as JSON")
 }
 
 #[cfg(test)]

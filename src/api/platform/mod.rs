@@ -1,5 +1,6 @@
 //! The objects of components and manifests in the cluster.
 
+mod listed;
 pub(crate) mod manifests;
 pub(crate) mod prune;
 pub(super) mod replicas;

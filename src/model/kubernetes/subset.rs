@@ -42,7 +42,7 @@ impl fmt::Display for Difference {
 /// the API server drops it. Numbers and text with the same meaning are equal: quantities, ports.
 pub fn differences(rendered: &Value, live: &Value) -> Vec<Difference> {
     let mut found = Vec::new();
-    compare(&Path::default(), rendered, Some(live), &mut found);
+    compare(Path::Root, rendered, Some(live), &mut found);
     found
 }
 
@@ -58,63 +58,68 @@ pub fn changes(now: &Value, then: &Value) -> Vec<Difference> {
     changes
 }
 
-/// The current path, and whether scalars at this point are quantities.
-#[derive(Clone, Default)]
-struct Path {
-    text: String,
-    quantity: bool,
+/// The way to a value. It becomes text only for a difference.
+#[derive(Clone, Copy)]
+enum Path<'a> {
+    Root,
+    Key(&'a Path<'a>, &'a str),
+    Named(&'a Path<'a>, &'a str),
+    Index(&'a Path<'a>, usize),
 }
 
-impl Path {
-    fn key(&self, key: &str) -> Self {
-        let text = match (self.text.is_empty(), key.contains(['.', '/'])) {
-            (true, false) => String::from(key),
-            (_, true) => format!("{}[{key}]", self.text),
-            (false, false) => format!("{}.{key}", self.text),
-        };
-        // All values in `limits`, `requests` and `capacity` are quantities, independent of their names.
-        let quantity = self.quantity || matches!(key, "limits" | "requests" | "capacity" | "sizeLimit" | "storage");
-        Self { text, quantity }
-    }
-
-    fn element(&self, element: &str) -> Self {
-        Self { text: format!("{}[{element}]", self.text), quantity: self.quantity }
+impl Path<'_> {
+    /// All values in `limits`, `requests` and `capacity` are quantities, independent of their names.
+    fn has_quantities(self) -> bool {
+        match self {
+            Self::Root => false,
+            Self::Key(_, "limits" | "requests" | "capacity" | "sizeLimit" | "storage") => true,
+            Self::Key(parent, _) | Self::Named(parent, _) | Self::Index(parent, _) => parent.has_quantities(),
+        }
     }
 }
 
-fn compare(path: &Path, rendered: &Value, live: Option<&Value>, found: &mut Vec<Difference>) {
-    let mut differs = |wanted: Option<&Value>, there: Option<&Value>, path: &Path| {
-        found.push(Difference { path: path.text.clone(), wanted: wanted.cloned(), found: there.cloned() });
-    };
+impl fmt::Display for Path<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Root => Ok(()),
+            Self::Key(parent, key) if key.contains(['.', '/']) => write!(f, "{parent}[{key}]"),
+            Self::Key(Self::Root, key) => f.write_str(key),
+            Self::Key(parent, key) => write!(f, "{parent}.{key}"),
+            Self::Named(parent, name) => write!(f, "{parent}[{name}]"),
+            Self::Index(parent, index) => write!(f, "{parent}[{index}]"),
+        }
+    }
+}
+
+fn compare(path: Path<'_>, rendered: &Value, live: Option<&Value>, found: &mut Vec<Difference>) {
     match (rendered, live) {
         (_, None | Some(Value::Null)) if is_empty(rendered) => {}
         (Value::Object(rendered), Some(Value::Object(live))) => {
             for (key, value) in rendered {
-                compare(&path.key(key), value, live.get(key), found);
+                compare(Path::Key(&path, key), value, live.get(key), found);
             }
         }
         (Value::Array(rendered), Some(Value::Array(live))) => match names(rendered) {
             Some(names) => {
                 for (name, value) in names.iter().zip(rendered) {
                     let there = live.iter().find(|element| element.get("name").and_then(Value::as_str) == Some(name));
-                    compare(&path.element(name), value, there, found);
+                    compare(Path::Named(&path, name), value, there, found);
                 }
             }
             None => {
                 for (at, value) in rendered.iter().enumerate() {
-                    compare(&path.element(&at.to_string()), value, live.get(at), found);
+                    compare(Path::Index(&path, at), value, live.get(at), found);
                 }
                 for (at, extra) in live.iter().enumerate().skip(rendered.len()) {
-                    found.push(Difference {
-                        path: path.element(&at.to_string()).text,
-                        wanted: None,
-                        found: Some(extra.clone()),
-                    });
+                    let path = Path::Index(&path, at).to_string();
+                    found.push(Difference { path, wanted: None, found: Some(extra.clone()) });
                 }
             }
         },
-        (_, Some(live)) if same_scalar(rendered, live, path.quantity) => {}
-        (_, live) => differs(Some(rendered), live, path),
+        (_, Some(live)) if rendered == live || same_scalar(rendered, live, path.has_quantities()) => {}
+        (_, live) => {
+            found.push(Difference { path: path.to_string(), wanted: Some(rendered.clone()), found: live.cloned() });
+        }
     }
 }
 
@@ -124,7 +129,8 @@ fn names(list: &[Value]) -> Option<Vec<&str>> {
     names.filter(|names| !names.is_empty() && names.iter().collect::<BTreeSet<_>>().len() == names.len())
 }
 
-fn is_empty(value: &Value) -> bool {
+/// Whether the API server drops this value.
+pub fn is_empty(value: &Value) -> bool {
     match value {
         Value::Null => true,
         Value::String(text) => text.is_empty(),
@@ -141,7 +147,6 @@ fn same_scalar(a: &Value, b: &Value, quantity: bool) -> bool {
         _ => None,
     };
     match (a, b) {
-        _ if a == b => true,
         (Value::Number(a), Value::Number(b)) => a.as_f64() == b.as_f64(),
         (Value::String(_), Value::String(_)) if !quantity => false,
         // For int-or-string fields, the API server may return a port in either form.

@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::chart::{Chart, Origin, Values};
-use crate::model::kubernetes::subset::Difference;
+use crate::model::kubernetes::subset::{Difference, differences};
 use crate::model::state::live::ObjectRef;
 use crate::model::value::hex::sha256;
 use crate::model::value::invalid::Invalid;
@@ -136,6 +136,11 @@ impl Manifest {
         self.object["spec"]["ttlSecondsAfterFinished"].is_number()
             && records.values().any(|record| record.finished && lists(record))
     }
+}
+
+/// Whether a live object has all that its manifest says. Generated manifests often have `creationTimestamp: null`.
+pub fn matches(manifest: &Value, live: &Value) -> bool {
+    differences(manifest, live).iter().all(|it| it.path == "metadata.creationTimestamp")
 }
 
 /// The group and kind that a CustomResourceDefinition adds, and whether its objects are in namespaces.

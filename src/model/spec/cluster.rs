@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -106,7 +107,7 @@ pub struct ClusterSpec {
     pub manifests: Vec<Entry>,
     /// The manifests of the components, and the user's own. `None` if the running command leaves them alone.
     #[serde(skip)]
-    pub sets: Option<Vec<UserSet>>,
+    pub sets: Option<Arc<[UserSet]>>,
     /// Whether to delete objects that left the manifests.
     #[serde(skip)]
     pub prune: bool,

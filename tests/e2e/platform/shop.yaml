@@ -59,7 +59,7 @@ spec:
   group: example.com
   scope: Namespaced
   # Not the plural that a program would guess.
-  names: { kind: Menu, plural: menu, singular: menu }
+  names: { kind: Menu, plural: menu, singular: menu, shortNames: [mn] }
   versions:
     - name: v1
       served: true

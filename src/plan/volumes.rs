@@ -27,6 +27,9 @@ use crate::{
     step::op,
 };
 
+/// How the name of a volume begins that was created for a backup.
+const RESTORED: &str = "restored-";
+
 /// What the operator has asked for.
 #[derive(Clone, Debug, Default)]
 pub struct Wanted {
@@ -77,6 +80,7 @@ pub fn build(restoring: &Restoring<'_>) -> Plan {
     let mut refused = Vec::new();
     for claim in if named.is_empty() { restoring.claims.keys().collect() } else { named.clone() } {
         match planner.claim(claim, !named.is_empty()) {
+            Ok(None) if named.is_empty() => plan.notices.extend(created_again(restoring, claim)),
             Ok(None) => {}
             Ok(Some((node, own))) => {
                 for (all, change) in changes.entry(node).or_default().iter_mut().zip(own) {
@@ -103,6 +107,17 @@ pub fn build(restoring: &Restoring<'_>) -> Plan {
     let items = refused.into_iter().map(|verdict| item("volume.preflight", "it can be restored", verdict));
     plan.chains.push(Chain { owner: Owner::Cluster, items: items.collect() });
     plan
+}
+
+/// A claim that was deleted and created again, such as by Argo CD, has a healthy but empty volume.
+fn created_again(of: &Restoring<'_>, claim: &Claim) -> Option<Notice> {
+    let Backing::Local(volume) = of.claims.get(claim)? else { return None };
+    let earlier = of.snapshots.get(claim)?.iter().rfind(|it| it.volume != volume.name)?;
+    (!volume.name.as_str().starts_with(RESTORED)).then(|| Notice {
+        node: None,
+        text: format!("{claim} was created again, and its earlier volume has a backup of {}", moment_text(earlier.at)),
+        hint: Some(format!("if its data is missing: kbootstrap volume restore {claim} --snapshot {}", earlier.id)),
+    })
 }
 
 struct Planner<'a> {
@@ -146,7 +161,11 @@ impl<'a> Planner<'a> {
                 return Ok(None);
             }
             if folders.mounted.contains(volume.name.as_str()) {
-                let hint = format!("stop that pod first: kubectl -n {} scale --replicas=0 …", claim.parts().0);
+                let mut hint = format!("stop that pod first: kubectl -n {} scale --replicas=0 …", claim.parts().0);
+                if self.of.input.spec.has_component("gitops") {
+                    hint += ". Argo CD would start it again, so before that: kubectl -n argocd scale deployment argocd \
+                             --replicas=0. After the restore, `kbootstrap up` resumes Argo CD";
+                }
                 return Err(Refusal::new(format!("a pod on {} uses its volume", volume.node), hint));
             }
             if is_named && self.of.wanted.to.as_ref().is_some_and(|to| *to != volume.node) {
@@ -158,7 +177,7 @@ impl<'a> Planner<'a> {
         let volume = match in_place {
             Some(volume) => volume.clone(),
             None => {
-                let restored = || format!("restored-{}", snapshot.id).parse().expect("a name");
+                let restored = || format!("{RESTORED}{}", snapshot.id).parse().expect("a name");
                 let (name, (namespace, claim)) = (name.cloned().unwrap_or_else(restored), claim.parts());
                 Volume {
                     node: self.heir(old.map_or(&snapshot.node, |it| &it.node))?.clone(),
@@ -216,6 +235,9 @@ impl<'a> Planner<'a> {
     fn snapshot(&self, claim: &Claim, fits: impl Fn(&Snapshot) -> bool) -> Result<&'a Snapshot, Refusal> {
         let (all, id) = (self.of.snapshots.get(claim).map(Vec::as_slice).unwrap_or_default(), self.of.wanted.snapshot);
         all.iter().rfind(|it| fits(it) && id.is_none_or(|id| id == it.id)).ok_or_else(|| match (all, id) {
+            ([], _) if !self.of.claims.contains_key(claim) => {
+                Refusal::new("there is no such claim, and no backup of one", "`kbootstrap volume ls` lists both")
+            }
             ([], _) => Refusal::new(
                 "there is no backup of its data",
                 "`kbootstrap volume ls` lists the backups. To start with an empty volume, delete the claim and its pod",

@@ -127,3 +127,19 @@ fn the_data_of_another_volume_must_be_asked_for() {
     assert!(world.ops(&[]).is_empty() && world.plan(&[]).notices[0].text.contains("of an earlier volume"));
     assert_eq!(world.ops(&["a"]), ["w1 restore a"]);
 }
+
+#[test]
+fn a_claim_that_was_created_again_is_pointed_out() {
+    let mut world = World::with(&[("a", "w1")]);
+    world.listed.insert("w1", "restic\npath /v/a\n".into());
+    assert!(world.plan(&[]).notices.is_empty());
+    world.back_up("a", "earlier", "w1", 7);
+    world.back_up("a", "a", "w1", 8);
+    assert!(world.plan(&[]).notices[0].hint.as_ref().unwrap().ends_with("restore shop/a --snapshot 07070707"));
+}
+
+#[test]
+fn a_typo_gets_no_advice_to_delete_a_claim() {
+    let plan = format!("{:?}", World::with(&[("a", "w1")]).plan(&["typo"]));
+    assert!(plan.contains("no such claim") && !plan.contains("delete the claim"), "{plan}");
+}

@@ -29,6 +29,13 @@ pub fn follows_the_repository(lab: &Lab) {
     kubectl(lab, r#"patch configmap greeting -p '{"data": {"text": "by hand"}}'"#);
     wait(lab, "the change by hand is undone", || text(lab, "greeting") == "hello");
     lab.kb("plan --exit-code").success();
+
+    // The pause in `docs/gitops.md`.
+    lab.kubectl("cp1", "-n argocd scale deployment argocd --replicas=0").success();
+    wait(lab, "Argo CD has stopped", || lab.kubectl("cp1", "-n argocd get pods -o name").success().is_empty());
+    kubectl(lab, r#"patch configmap greeting -p '{"data": {"text": "by hand"}}'"#);
+    up(lab, &[]);
+    wait(lab, "Argo CD works again", || text(lab, "greeting") == "hello");
 }
 
 /// A chart with its own values in a new namespace, and a kustomization.

@@ -90,6 +90,7 @@ fn warnings(spec: &ClusterSpec) -> Vec<String> {
     let missing = missing
         .chain(charts.map(|set| format!("the chart of {} isn't checked until `plan` has downloaded it", set.name)));
     let wrong = wrong_key(spec).into_iter().chain(wrong_cri_dockerd(spec)).chain(components::wrong_files(spec));
+    let wrong = wrong.chain(wrong_backup_keys(spec));
     spec.release.notice().into_iter().chain(missing).chain(wrong).collect()
 }
 
@@ -103,6 +104,15 @@ fn wrong_key(spec: &ClusterSpec) -> Option<String> {
         Err(why) => why.clone(),
     };
     Some(format!("can't use {} as `key-file`: {why}", file.path.display()))
+}
+
+fn wrong_backup_keys(spec: &ClusterSpec) -> BTreeSet<String> {
+    let of_cluster = spec.backup.s3.iter().map(|s3| (&s3.credentials, inventory::credentials::read(&s3.credentials)));
+    let of_volumes = spec.backup.volumes.iter().flat_map(|it| {
+        [&it.keys.password, &it.keys.credentials].into_iter().zip(inventory::credentials::of_volumes(&it.keys))
+    });
+    let here = of_cluster.chain(of_volumes).filter(|(path, _)| path.exists());
+    here.filter_map(|(_, read)| Some(read.err()?.to_string())).collect()
 }
 
 fn wrong_cri_dockerd(spec: &ClusterSpec) -> Option<String> {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
+use crate::blocks::SUBSTITUTED;
 use crate::kbootstrap::{folder, run, run_in};
 
 /// Compares the complete output for each fixture in a folder with its snapshot.
@@ -67,9 +68,14 @@ fn quiet_keeps_results_and_errors() {
 
 #[test]
 fn the_example_inventories_are_valid() {
-    for file in ["../../../inventory/full.toml", "../../../inventory/production.toml"] {
-        let shown = run(&["check", file]);
-        assert!(shown.starts_with("exit 0\n"), "{shown}");
+    let shown = run(&["check", "../../../inventory/full.toml"]);
+    assert!(shown.starts_with("exit 0\n"), "{shown}");
+    // A valid recipient would be copied, and nobody could open those backups.
+    let (folder, production) = (tempfile::tempdir().unwrap(), include_str!("../../inventory/production.toml"));
+    for (recipient, status) in [("age1…", "exit 2\n"), (SUBSTITUTED, "exit 0\n")] {
+        std::fs::write(folder.path().join("kbootstrap.toml"), production.replace("age1…", recipient)).unwrap();
+        let shown = run_in(folder.path(), &["check"], &[]);
+        assert!(shown.starts_with(status), "{shown}");
     }
 }
 
@@ -135,10 +141,16 @@ fn wrong_files_for_nodes_are_reported() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("file"), "hi").unwrap();
     let cri = format!("[runtime]\ncri-dockerd = \"file\"\ncri-dockerd-sha256 = \"{}\"\n", "0".repeat(64));
+    let backup = format!(
+        "[platform]\nlocal-storage = true\n[backup]\nrecipients = ['{SUBSTITUTED}']\nschedule = 'daily'\n\
+         [backup.s3]\nendpoint = 'https://s3.example'\nbucket = 'backups'\ncredentials = 'file'\n"
+    );
     for (tables, warning) in [
         ("[repository]\nkey-file = \"file\"\n".to_owned(), "warning: can't use file as `key-file`"),
         (format!("{cri}kind = \"docker\"\n"), "warning: the SHA-256 of file is 8f434346"),
         (cri, "warning: `cri-dockerd` has no effect"),
+        (backup.clone(), "read the S3 access key from file"),
+        (format!("{backup}[backup.volumes]\npassword-file = 'file'\n"), "at least 16 characters"),
     ] {
         let text = format!("{}\n{tables}", include_str!("fixtures/valid/smallest.toml"));
         std::fs::write(folder.path().join("kbootstrap.toml"), text).unwrap();

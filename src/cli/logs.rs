@@ -46,7 +46,7 @@ fn period(text: &str) -> Result<String, &'static str> {
 impl Logs {
     pub async fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
         let access = Access::new(&self.inventory.clone().into(), reach::connector())?;
-        let replica = servers::find(&access, Server::VICTORIA_LOGS).await?.remove(0);
+        let replica = servers::find(&access, Server::VICTORIA_LOGS, output).await?.remove(0);
         let tunnel = servers::tunnel(&access, Server::VICTORIA_LOGS, &replica);
         let query = &self.query.join(" ");
         let search = Search { query, since: self.since.as_deref(), limit: self.limit, follow: self.follow };
@@ -100,7 +100,7 @@ fn failed(why: HttpError) -> Error {
     match why {
         HttpError::Refused(StatusCode::BAD_REQUEST, _) => error
             .cause(why)
-            .hint("put text with special characters in double quotes, as in '\"GET /health\"'")
+            .hint("select by a field with FIELD:=VALUE, and put text with special characters in double quotes, as in '\"GET /health\"'")
             .exit(ExitStatus::Usage),
         _ => error.cause(why).hint("try a shorter period with --since, or check `kubectl -n kube-logs get pods`"),
     }

@@ -69,7 +69,7 @@ impl Open {
             |why| Error::new(format!("listen on port {port}")).cause(why).hint("choose another one with --port");
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await.map_err(failed)?;
         let url = format!("http://localhost:{}{}", listener.local_addr().map_err(failed)?.port(), server.page);
-        let mut replica = servers::find(&access, server).await?.remove(0);
+        let mut replica = servers::find(&access, server, output).await?.remove(0);
         let mut tunnel = Arc::new(servers::tunnel(&access, server, &replica));
         tunnel.open().await.map_err(|why| Error::new(format!("reach {}", server.title)).cause(why))?;
         match output.format() {
@@ -94,7 +94,7 @@ impl Open {
                     }
                     output.warn(&format!("lost {} on {}: {why}", server.title, replica.node));
                     // Not the same one again: the API takes a minute to notice a dead node.
-                    let found = servers::find(&access, server).await.unwrap_or_default();
+                    let found = servers::find(&access, server, output).await.unwrap_or_default();
                     if let Some(other) = found.into_iter().find(|other| *other != replica) {
                         output.say(&format!("Now on {}. Reload the page.", other.node));
                         (tunnel, replica) = (Arc::new(servers::tunnel(&access, server, &other)), other);

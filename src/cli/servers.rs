@@ -2,6 +2,7 @@
 
 use std::{net::SocketAddr, sync::Arc};
 
+use super::Output;
 use super::control_planes::{Access, ControlPlanes};
 use crate::{
     api,
@@ -18,13 +19,19 @@ use crate::{
 ///
 /// # Errors
 /// No pod of it runs on a node that answers.
-pub async fn find(access: &Access, server: Server) -> Result<Vec<Replica>, Error> {
+pub async fn find(access: &Access, server: Server, output: &Output) -> Result<Vec<Replica>, Error> {
     let Server { title, component, namespace, .. } = server;
     let seen = access.look(&[]).await;
     let (found, why) = match by_api(&seen, server).await {
         Ok(found) if !found.is_empty() => (found, String::new()),
         // Pods also run on while only their kubelet is down.
-        Ok(_) => (by_nodes(access, server).await, "none of its pods is ready".to_owned()),
+        Ok(_) => {
+            let found = by_nodes(access, server).await;
+            if let Some(Replica { node, .. }) = found.first() {
+                output.warn(&format!("{title} on {node} isn't ready, so the newest data may be missing"));
+            }
+            (found, "none of its pods is ready".to_owned())
+        }
         Err(why) => (by_nodes(access, server).await, format!("no node that answers runs it, and {why}")),
     };
     if !found.is_empty() {

@@ -32,6 +32,7 @@ fn the_cluster_is_watched() {
         .stage("upgrade", || only_the_heartbeat_fires_in_an_upgrade(lab, outside))
         .stage("intrusions", || logs::intrusions_raise_alerts(lab, outside))
         .stage("one query finds all sources", || logs::one_query_finds_all_sources(lab))
+        .stage("stale logs", || stale_logs_come_with_a_warning(lab))
         .stage("faults", || faults_fire_and_resolve(lab, outside))
         .stage("open without the API", || pages_open_without_the_api(lab))
         .stage("reset", || reset_leaves_nothing(lab))
@@ -135,6 +136,17 @@ fn only_the_heartbeat_fires_in_an_upgrade(lab: &Lab, outside: &Outside) {
     until("two more heartbeats arrive", MINUTES, || outside.received("heartbeat").len() > before + 1);
     assert_eq!(outside.alerts(), [""; 0]);
     lab.kb("plan --exit-code").success();
+}
+
+/// Without its kubelet, the store runs on, but its Service no longer leads to it.
+fn stale_logs_come_with_a_warning(lab: &Lab) {
+    let node = "-n kube-logs get pods -l app.kubernetes.io/name=victoria-logs -o jsonpath='{.items[0].spec.nodeName}'";
+    let node = lab.kubectl("cp1", node).success();
+    let warns = || lab.kb("logs mallory").stderr.contains(&format!("on {node} isn't ready"));
+    lab.root(&node, "systemctl stop kubelet");
+    until("logs warns", MINUTES, warns);
+    lab.root(&node, "systemctl start kubelet");
+    until("the warning ends", MINUTES, || !warns());
 }
 
 fn faults_fire_and_resolve(lab: &Lab, outside: &Outside) {

@@ -107,7 +107,8 @@ fn way_out(message: &str, line: &str) -> &'static str {
     } else if message.starts_with("duplicate key") && line.trim_start().starts_with("[[") {
         "this list already exists above, in another form: add the entry there"
     } else if message.starts_with("duplicate key") && line.trim_start().starts_with('[') {
-        "write each table only once; entries of a list, such as `[[node]]`, have two pairs of brackets"
+        "write each table only once, and remove a line such as `NAME = true` for it. Entries of a list, such as `[[node]]`, have \
+         two pairs of brackets"
     } else if message.starts_with("duplicate key") {
         "set each key only once, and write each table in one place"
     } else if message.starts_with("unclosed") {

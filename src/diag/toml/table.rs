@@ -45,7 +45,9 @@ impl<'d> Table<'d> {
 
     /// The value of an optional key.
     pub fn value(&mut self, key: &'static str) -> Option<Value<'d>> {
-        self.known.push(key);
+        if !self.known.contains(&key) {
+            self.known.push(key);
+        }
         let path = self.path_of(key);
         self.document.ask(path.clone());
         self.table.get(key).map(|value| Value::new(self.document, path, value))

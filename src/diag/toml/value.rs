@@ -91,8 +91,11 @@ impl<'d> Value<'d> {
     /// An integer from `least` to `most`.
     pub fn number(&self, least: u64, most: u64) -> Option<At<u64>> {
         let DeValue::Integer(number) = self.value.get_ref() else {
-            let quoted = matches!(self.value.get_ref(), DeValue::String(_));
-            return self.wrong_type("an integer", quoted.then_some("remove the quotes"));
+            let hint = |text: &str| match text.parse::<i64>() {
+                Ok(_) => "remove the quotes",
+                Err(_) => "write only the number, without quotes",
+            };
+            return self.wrong_type("an integer", self.as_text().map(hint));
         };
         match u64::from_str_radix(number.as_str(), number.radix()) {
             Ok(number) if (least..=most).contains(&number) => Some(self.at(number)),
@@ -147,8 +150,10 @@ impl<'d> Value<'d> {
     pub fn array(&self) -> Vec<Value<'d>> {
         match self.value.get_ref() {
             DeValue::Array(_) => self.elements(),
-            _ => {
-                self.wrong_type::<()>("a list", Some("put it in brackets"));
+            other => {
+                let entry = format!("write `[[{}]]`, with two pairs of brackets", self.path);
+                let hint = if matches!(other, DeValue::Table(_)) { entry.as_str() } else { "put it in brackets" };
+                self.wrong_type::<()>("a list", Some(hint));
                 Vec::new()
             }
         }

@@ -55,12 +55,16 @@ fn apply(lab: &Lab, yaml: &str) {
 }
 
 fn cost_knows_use_and_history(lab: &Lab) {
-    lab.edit_inventory(|text| text.replace("\nrole = ", "\nprice = 10\nrole = "));
-    until("pods without requests get some", MINUTES, || {
+    lab.edit_inventory(|text| text.replace("price = 10\n", "").replace("\nrole = ", "\nprice = 10\nrole = "));
+    let image = "registry.k8s.io/e2e-test-images/busybox:1.36.1-1";
+    lab.kubectl("cp1", &format!("create deployment idle --image={image} -- sleep 3600")).success();
+    until("a workload without requests gets some", MINUTES, || {
         let cost: Value = serde_json::from_str(&lab.kb("cost --history 5m --output json").success()).expect("JSON");
         assert!(cost["rows"][0]["used"]["memory_bytes"].as_u64() > Some(0), "{cost}");
-        cost["requests"][0]["better"]["memory_bytes"].as_u64() > Some(0)
+        let advice = &cost["requests"][0];
+        advice["workload"] == "Deployment/idle" && advice["better"]["memory_bytes"].as_u64() > Some(0)
     });
+    lab.kubectl("cp1", "delete deployment idle").success();
 }
 
 fn all_targets_are_up(lab: &Lab) {

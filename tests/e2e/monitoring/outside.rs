@@ -32,11 +32,14 @@ pub struct Outside {
 impl Outside {
     pub fn start(lab: &Lab) -> Self {
         let folder = lab.folder().join("outside");
-        fs::create_dir(&folder).expect("a folder");
         let write = |name: &str, text: &str| fs::write(folder.join(name), text).expect("written");
-        let CertifiedKey { cert, signing_key } = generate_simple_self_signed(["10.77.0.1".to_owned()]).unwrap();
-        write("server.crt", &cert.pem());
-        write("server.key", &signing_key.serialize_pem());
+        // A test that is continued keeps the certificate that its cluster trusts.
+        if !folder.exists() {
+            fs::create_dir(&folder).expect("a folder");
+            let CertifiedKey { cert, signing_key } = generate_simple_self_signed(["10.77.0.1".to_owned()]).unwrap();
+            write("server.crt", &cert.pem());
+            write("server.key", &signing_key.serialize_pem());
+        }
         write("token", &format!("dt0c01.{SECRET}\n"));
         for name in ["webhook", "slack", "heartbeat"] {
             write(&format!("{name}-url"), &format!("http://10.77.0.1:9000/{name}/{SECRET}\n"));

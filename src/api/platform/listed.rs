@@ -64,7 +64,7 @@ async fn whole(client: &Client, resource: &ApiResource) -> Option<Vec<(ObjectRef
     Some(list.items.into_iter().filter_map(named).collect())
 }
 
-/// The CustomResourceDefinitions that nobody has changed. Their schemas aren't read: they are nine tenths of a platform's bytes.
+/// The CustomResourceDefinitions that nobody has changed. Their schemas aren't read: they take megabytes.
 async fn definitions(
     client: &Client,
     resource: &ApiResource,
@@ -106,12 +106,7 @@ fn manages(fields: Option<&Value>, value: &Value) -> bool {
 /// An object as JSON, without its managed fields.
 pub(super) fn json(mut object: DynamicObject) -> Value {
     object.metadata.managed_fields = None;
-    let data = object.data.take();
-    let mut json = serde_json::to_value(DynamicObject { data: json!({}), ..object }).expect("it was read as JSON");
-    if let (Some(json), Value::Object(mut data)) = (json.as_object_mut(), data) {
-        json.append(&mut data);
-    }
-    json
+    serde_json::to_value(object).expect("what was read as JSON can be written as JSON")
 }
 
 #[cfg(test)]

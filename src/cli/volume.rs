@@ -13,7 +13,7 @@ use crate::{
     model::{
         spec::node::NodeSpec,
         storage::volume::Claim,
-        value::{hex::Hex, name::NodeName},
+        value::{hex::Hex, name::NodeName, words::counted},
     },
     plan::volumes::Wanted,
     ui,
@@ -144,7 +144,7 @@ impl Backup {
             let connection = access.connector.connect(&access.target(node)).await.map_err(|why| why.to_string())?;
             backup::volumes::take(connection.as_ref()).await.map_err(|why| why.to_string())
         };
-        output.say(&format!("Backing up the volumes on {}", ui::counted(nodes.len(), "node")));
+        output.say(&format!("Backing up the volumes on {}", counted(nodes.len(), "node")));
         let take = &take;
         let mut running =
             stream::iter(nodes).map(|node| async move { (&node.name, take(node).await) }).buffer_unordered(AT_ONCE);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::{
     facts::updates::Update,
-    model::run::op::Op,
+    model::{run::op::Op, value::words::counted},
     shell,
     step::{apt, op},
 };
@@ -14,17 +14,12 @@ const APT_S: u32 = 7200;
 
 /// Downloads them, before anything is out of service.
 pub fn fetch(updates: &BTreeSet<Update>) -> Op {
-    apt_op("apt.fetch", format!("fetch {}", counted(updates)), updates, "--download-only")
+    apt_op("apt.fetch", format!("fetch {}", counted(updates.len(), "update")), updates, "--download-only")
 }
 
 /// Installs them, and finishes an interrupted installation.
 pub fn install(updates: &BTreeSet<Update>) -> Op {
-    apt_op("apt.patch", format!("install {}", counted(updates)), updates, "").needs_turn()
-}
-
-/// `1 update`, `2 updates`.
-pub fn counted(updates: &BTreeSet<Update>) -> String {
-    format!("{} update{}", updates.len(), if updates.len() == 1 { "" } else { "s" })
+    apt_op("apt.patch", format!("install {}", counted(updates.len(), "update")), updates, "").needs_turn()
 }
 
 fn apt_op(kind: &'static str, what: String, updates: &BTreeSet<Update>, options: &str) -> Op {

@@ -18,7 +18,7 @@ use crate::{
             step::{Step, StepKind},
         },
         state::observe::{Observation, Seen},
-        value::name::NodeName,
+        value::{name::NodeName, words::counted},
     },
     node::{patch, reboot::When},
     render,
@@ -92,7 +92,7 @@ fn job(machines: &Machines<'_>, context: &Context<'_>, updates: &Updates, boot: 
     let change = Change {
         diff: unfinished.into_iter().chain(packages.iter().map(ToString::to_string)).collect(),
         ops: vec![patch::install(packages)],
-        disrupts: Some(format!("{} may restart services", patch::counted(packages))),
+        disrupts: Some(format!("{} may restart services", counted(packages.len(), "update"))),
     };
     job.inside.push(item(UPDATES.0, UPDATES.1, if installs { Verdict::Change(change) } else { Verdict::Satisfied }));
     if installs || !boot.reasons.is_empty() {

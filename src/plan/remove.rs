@@ -24,7 +24,7 @@ use crate::{
             live::{Cluster, Live, LiveNode},
             observe::{Observation, Seen},
         },
-        value::{hex::Hex, name::NodeName, timeout::Timeout},
+        value::{hex::Hex, name::NodeName, timeout::Timeout, words::counted},
     },
     node::{self, leave},
     render::{endpoint, etcd},
@@ -307,7 +307,7 @@ impl<'a> View<'a> {
         if diff.is_empty() {
             return Verdict::Satisfied;
         }
-        let disrupts = format!("{} pods are evicted", diff.len());
+        let disrupts = format!("evicts {}", counted(diff.len(), "pod"));
         let node = self.name().clone();
         let what = format!("drain node {node}");
         let call = ClusterOp::Drain { node, returns: false, policy: terms.drain };

@@ -8,7 +8,7 @@ use crate::{
             step::{Content, File, LateFile},
         },
         state::observe::{ContentRead, FileSeen, Read},
-        value::hex::sha256,
+        value::{hex::sha256, words::counted},
     },
     shell::quote,
 };
@@ -94,7 +94,7 @@ fn created(file: &File, wanted: Option<&str>) -> Vec<String> {
     let head = |size: String| format!("+ {} ({size}, {} {})", file.path, file.mode, file.owner);
     match wanted {
         Some(text) => {
-            let mut lines = vec![head(format!("{} lines", text.lines().count()))];
+            let mut lines = vec![head(counted(text.lines().count(), "line"))];
             lines.extend(diff::lines("", text));
             lines
         }
@@ -106,8 +106,8 @@ fn changed(path: &str, there: Option<&[u8]>, wanted: &str, is_private: bool) -> 
     match there.map(std::str::from_utf8) {
         Some(Ok(there)) if is_private => diff::private_lines(there, wanted),
         Some(Ok(there)) => diff::lines(there, wanted),
-        Some(Err(_)) => vec![format!("~ {path}: binary data -> {} lines", wanted.lines().count())],
-        None => vec![format!("~ {path}: different content -> {} lines", wanted.lines().count())],
+        Some(Err(_)) => vec![format!("~ {path}: binary data -> {}", counted(wanted.lines().count(), "line"))],
+        None => vec![format!("~ {path}: different content -> {}", counted(wanted.lines().count(), "line"))],
     }
 }
 

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::{Context, op};
 use crate::{
-    model::{run::plan::Verdict, spec::runtime::RuntimeKind, state::observe::Read},
+    model::{run::plan::Verdict, spec::runtime::RuntimeKind, state::observe::Read, value::words::counted},
     shell,
 };
 
@@ -37,7 +37,7 @@ pub fn judge(images: &[String], context: &Context<'_>) -> Verdict {
         return Verdict::Satisfied;
     }
     let diff = missing.iter().map(|image| format!("+ {image}")).collect();
-    let what = format!("pull {} images", missing.len());
+    let what = format!("pull {}", counted(missing.len(), "image"));
     let script = script(&missing, context.spec.runtime_of(context.node));
     op::change(diff, vec![op::node("image.pull", what, script, PULL_S)])
 }

@@ -2,7 +2,8 @@
 
 use std::{collections::BTreeMap, fmt::Write};
 
-use super::{Paint, counted, indented};
+use super::{Paint, indented};
+use crate::model::value::words::counted;
 
 /// What nodes are compared with.
 pub(super) const BENCHMARK: &str = "CIS Kubernetes Benchmark 1.11";

@@ -1,6 +1,7 @@
 //! What `autoscale` has decided, as readable text.
 
-use super::{Paint, counted, indented};
+use super::{Paint, indented};
+use crate::model::value::words::counted;
 use crate::plan::capacity::autoscale::{Decision, Move, Unhelped};
 use crate::plan::capacity::records::Problem;
 

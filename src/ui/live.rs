@@ -3,7 +3,8 @@
 use console::{Term, measure_text_width};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
-use super::{counted, print::visible};
+use super::print::visible;
+use crate::model::value::words::counted;
 
 /// A text on standard output, which must be a terminal.
 pub struct Live(ProgressBar);

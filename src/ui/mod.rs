@@ -62,11 +62,6 @@ pub fn indented(text: &str, depth: usize) -> String {
     text.replace('\n', &format!("\n{:depth$}", ""))
 }
 
-/// A number with its noun: `1 node`, `2 nodes`.
-pub fn counted(number: usize, what: &str) -> String {
-    format!("{number} {what}{}", if number == 1 { "" } else { "s" })
-}
-
 /// Seconds as readable text: `0.4 s`, `12 s`, `3 min 05 s`.
 pub fn seconds(seconds: f64) -> String {
     if seconds < 10.0 {

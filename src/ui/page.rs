@@ -7,14 +7,17 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::{
-    Paint, counted,
+    Paint,
     markup::escaped,
     report::{Part, Planned, chain_result, critical_path, planned, result},
     seconds,
 };
 use crate::{
     engine::run::account::{Account, ChainAccount, Span},
-    model::run::event::{Failure, Outcome},
+    model::{
+        run::event::{Failure, Outcome},
+        value::words::counted,
+    },
 };
 
 /// Longer diffs are folded.

@@ -4,11 +4,12 @@ mod stages;
 
 use std::fmt::Write;
 
-use super::{Paint, counted, indented, print::verbatim};
+use super::{Paint, indented, print::verbatim};
 use crate::model::run::{
     op::{Keys, Late},
     plan::{Chain, Item, Notice, Owner, Plan, Verdict},
 };
+use crate::model::value::words::counted;
 
 /// How much of a plan to show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,8 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::{Paint, counted, indented, table};
-use crate::model::platform::scan::{Finding, Scan, Scanned, Severity};
+use super::{Paint, indented, table};
+use crate::model::{
+    platform::scan::{Finding, Scan, Scanned, Severity},
+    value::words::counted,
+};
 
 /// Workloads without findings or notes are only counted.
 pub fn scan(scan: &Scan, least: Severity, paint: Paint) -> String {

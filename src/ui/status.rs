@@ -2,10 +2,10 @@
 
 use serde::Serialize;
 
-use super::{Paint, counted, indented, print, table};
+use super::{Paint, indented, print, table};
 use crate::{
     api::ops::Condition,
-    model::{platform::server::Alert, run::plan::Notice},
+    model::{platform::server::Alert, run::plan::Notice, value::words::counted},
 };
 
 /// The state of a node according to the cluster.

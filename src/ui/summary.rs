@@ -2,13 +2,14 @@
 
 use std::fmt::Write;
 
-use super::{Paint, counted, report::word, seconds};
+use super::{Paint, report::word, seconds};
 use crate::model::{
     run::{
         event::{Failure, Outcome},
         plan::Owner,
     },
     spec::cluster::ClusterSpec,
+    value::words::counted,
 };
 
 /// One line of the summary.

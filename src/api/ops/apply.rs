@@ -13,7 +13,7 @@ use super::{
     waiting::Waiting,
 };
 use crate::api::{KubeError, platform::manifests};
-use crate::model::{kubernetes::kinds, platform::policies, state::live::ObjectRef};
+use crate::model::{kubernetes::kinds, platform::policies, state::live::ObjectRef, value::words::counted};
 use crate::yaml::{Dialect, Reader};
 
 /// Time between two attempts.
@@ -44,7 +44,7 @@ pub(super) async fn apply(
             sleep(PAUSE).await;
         }
     }
-    Ok(vec![format!("{set}: {} objects applied", objects.len())])
+    Ok(vec![format!("{set}: {} applied", counted(objects.len(), "object"))])
 }
 
 /// Applies objects that don't depend on each other.

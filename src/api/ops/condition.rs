@@ -8,6 +8,7 @@ use serde_json::Value;
 use crate::model::state::facts::Etcd;
 use crate::model::state::live::{Live, PodSeen};
 use crate::model::value::name::NodeName;
+use crate::model::value::words::counted;
 
 /// A condition and its result.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -69,7 +70,7 @@ fn nodes(live: &Live, expected: Expected<'_>) -> Condition {
             Some(_) => None,
         })
         .collect();
-    Condition::of("nodes-ready", &missing, || format!("{} nodes", expected.nodes.len()))
+    Condition::of("nodes-ready", &missing, || counted(expected.nodes.len(), "node"))
 }
 
 fn static_pods(live: &Live, expected: Expected<'_>) -> Condition {
@@ -115,7 +116,7 @@ fn daemon_sets(live: &Live) -> Condition {
         .collect();
     Condition::of("daemon-sets", &missing, || {
         let names: Vec<&str> = live.daemon_sets.keys().map(|key| key.rsplit('/').next().unwrap_or(key)).collect();
-        format!("{} on {nodes} nodes", names.join(", "))
+        format!("{} on {}", names.join(", "), counted(live.nodes.len(), "node"))
     })
 }
 
@@ -167,7 +168,7 @@ pub fn etcd_condition(etcd: Result<&Etcd, &str>, expected: Expected<'_>) -> Cond
     }
     let (there, wanted) = (etcd.members.len(), expected.members);
     if there != wanted {
-        missing.push(format!("{there} members instead of {wanted}"));
+        missing.push(format!("{} instead of {wanted}", counted(there, "member")));
     }
     if etcd.leader.is_none() {
         missing.push(String::from("no leader"));

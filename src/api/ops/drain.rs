@@ -18,6 +18,7 @@ use crate::api::maintenance::admission::{dead_webhooks, refused_pods};
 use crate::api::state::partial::Pod;
 use crate::api::{KubeError, node_pods};
 use crate::model::kubernetes::drain::{DrainPolicy, Fate, NodePod, OnBlocked};
+use crate::model::value::words::counted;
 use crate::model::{platform::policies::ALLOW_IMAGES, value::name::NodeName};
 
 /// Retry a refused eviction after this time, or earlier if a pod of the node changes.
@@ -78,7 +79,7 @@ async fn empty(
             pods.iter().filter(|pod| pod.fate(returns) != Fate::Stays).partition(|pod| lingers(pod));
         let is_late = Instant::now() >= until;
         if leaving.is_empty() || is_late && is_forced {
-            remarks.insert(0, format!("{} pods evicted", evicted.len()));
+            remarks.insert(0, format!("{} evicted", counted(evicted.len(), "pod")));
             remarks.extend(lingering.into_iter().chain(leaving).map(terminating));
             let back = newcomers.iter().filter(|pod| pod.fate(returns) != Fate::Stays);
             remarks.extend(back.map(|pod| format!("{pod}: it has started here despite the cordon, and stays")));

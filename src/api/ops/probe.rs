@@ -41,7 +41,10 @@ pub(super) async fn probe(session: &Session, nodes: &[NodeName], image: &str) ->
     if let Err(error) = session.call(remove).await {
         tracing::warn!(%error, "couldn't remove the probe pods");
     }
-    Condition::of("probe", &missing, || format!("{} nodes reach DNS and a pod on another node", nodes.len()))
+    Condition::of("probe", &missing, || match nodes.len() {
+        1 => "the only node reaches DNS and its own pod".to_owned(),
+        count => format!("{count} nodes reach DNS and a pod on another node"),
+    })
 }
 
 /// At most [`MOST`] of the nodes, evenly spread.

@@ -16,7 +16,10 @@ use crate::api::maintenance::rotation::{
     trusting_objects,
 };
 use crate::api::{KubeError, SYSTEM, trusting};
-use crate::model::state::rotation::{Trusting, Workload};
+use crate::model::{
+    state::rotation::{Trusting, Workload},
+    value::words::counted,
+};
 use crate::pki::trusts_the_same;
 use crate::render::yaml;
 
@@ -164,7 +167,7 @@ pub(super) async fn restart(
             return Ok(vec![format!("{} workloads have new pods", workloads.len())]);
         }
         if Instant::now() + PAUSE > until {
-            return Err(ActionError::new(WHAT, format!("{} pods haven't been replaced yet", left.len()))
+            return Err(ActionError::new(WHAT, format!("{} not replaced yet", counted(left.len(), "pod")))
                 .details(left.into_iter().take(NAMED))
                 .hint("`kubectl rollout status` shows why. Then run the same command again"));
         }

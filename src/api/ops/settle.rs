@@ -25,6 +25,7 @@ use crate::model::kubernetes::version::KubeVersion;
 use crate::model::state::facts::Etcd;
 use crate::model::state::live::{LiveNode, PodSeen};
 use crate::model::state::rolling::{HealthSource, Settle};
+use crate::model::value::words::counted;
 use crate::shell::wrap;
 use crate::transport::{Limits, Output, Script};
 
@@ -173,7 +174,7 @@ fn daemons_condition(pods: &[Pod]) -> Condition {
         .filter(|(_, pod)| !pod.ready)
         .map(|(name, pod)| format!("{name}: {}", pod.why.as_deref().unwrap_or("?")))
         .collect();
-    Condition::of(DAEMON_PODS, &missing, || format!("{} pods", daemons.len()))
+    Condition::of(DAEMON_PODS, &missing, || counted(daemons.len(), "pod"))
 }
 
 /// Static pods must be ready and have the wanted version. Ready means that kubelet says so, or, before kubelet's first

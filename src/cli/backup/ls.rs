@@ -37,7 +37,7 @@ impl Ls {
         match output.format() {
             Format::Json => output.document(&ui::json::backups(&rows))?,
             Format::Human if rows.is_empty() && place.is_dir() => output.say(&format!(
-                "No backups in the folder {}. To list those on the control planes, pass an inventory.",
+                "No backups in the folder `{}`. To list those on the control planes, pass an inventory.",
                 place.display()
             )),
             Format::Human if rows.is_empty() => output.say("No backups found. To take one: kbootstrap backup"),

@@ -51,7 +51,7 @@ impl Faults {
             let (node, why) = unready.on.first_key_value()?;
             let (count, all) = (unready.on.len(), unready.desired);
             let text = format!("DaemonSet {name} isn't ready on {count} of {all} nodes, such as {node}: {why}");
-            Some((text, "kbootstrap doesn't wait for pods that weren't ready before its run".to_owned()))
+            Some((text, "commands that change the cluster won't wait for these pods".to_owned()))
         });
         let apis = self.apis.iter().map(|(name, why)| {
             let hint = format!(

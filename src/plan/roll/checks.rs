@@ -14,7 +14,10 @@ use crate::{
             faults::REPAIR_WEBHOOK,
             rolling::{Budget, DeadWebhook, Stops},
         },
-        value::{name::NodeName, words::first_of},
+        value::{
+            name::NodeName,
+            words::{counted, first_of},
+        },
     },
     plan::checked,
 };
@@ -124,5 +127,5 @@ pub fn member_fault(spec: &ClusterSpec, name: &NodeName, there: &Kubernetes) -> 
     }
     let (found, wanted) = (etcd.members.len(), spec.voters());
     let hint = "repair that first. `kbootstrap status` shows the members";
-    (found != wanted).then(|| Refusal::new(format!("etcd has {found} members instead of {wanted}"), hint))
+    (found != wanted).then(|| Refusal::new(format!("etcd has {} instead of {wanted}", counted(found, "member")), hint))
 }

@@ -11,6 +11,7 @@ use crate::{
             plan::{Chain, Notice, Owner, Plan, Verdict},
         },
         state::rotation::{TrustingPod, Workload},
+        value::words::counted,
     },
     pki::Ca,
     step::op,
@@ -43,7 +44,7 @@ fn verdict(world: &World<'_>, older: &[&TrustingPod], ca: &str) -> Verdict {
     let alone: Vec<&TrustingPod> = older.iter().copied().filter(|pod| pod.workload.is_none()).collect();
     if !world.input.restart {
         return op::refused(
-            format!("{} pods started before the new CA was trusted: {}", older.len(), names(older)),
+            format!("{} started before the new CA was trusted: {}", counted(older.len(), "pod"), names(older)),
             "pass --restart to restart those of Deployments, DaemonSets and StatefulSets. Delete the others, or pass \
              --ignore-old-pods",
         );

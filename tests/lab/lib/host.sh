@@ -21,7 +21,7 @@ need_host() {
   [ "$(uname -m)" = x86_64 ] || lacks+=("an amd64 CPU: the lab's images and packages aren't built for $(uname -m)")
   for controller in cpu cpuset memory pids; do
     grep -qsw "$controller" /sys/fs/cgroup/cgroup.controllers || [ -d "/sys/fs/cgroup/$controller" ] ||
-      lacks+=("the cgroup controller $controller: in a container, run the lab on its host or in a VM")
+      lacks+=("the cgroup controller $controller")
   done
   [ -w /sys/fs/cgroup/cgroup.procs ] || [ -w /sys/fs/cgroup/freezer/cgroup.procs ] ||
     lacks+=("write access to /sys/fs/cgroup: in a container, run the lab on its host or in a VM")

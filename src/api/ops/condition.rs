@@ -94,14 +94,9 @@ fn static_pods(live: &Live, expected: Expected<'_>) -> Condition {
             }
         }
     }
-    Condition::of(STATIC_PODS, &missing, || format!("{} on each of {}", version, plural(expected)))
-}
-
-fn plural(expected: Expected<'_>) -> String {
-    match expected.control_planes.len() {
-        1 => String::from("1 control plane"),
-        count => format!("{count} control planes"),
-    }
+    Condition::of(STATIC_PODS, &missing, || {
+        format!("{version} on each of {}", counted(expected.control_planes.len(), "control plane"))
+    })
 }
 
 fn daemon_sets(live: &Live) -> Condition {
@@ -228,6 +223,15 @@ mod tests {
     #[test]
     fn healthy_cluster_meets_all_conditions() {
         assert_eq!(failing(&healthy()), []);
+    }
+
+    #[test]
+    fn one_node_is_counted_in_the_singular() {
+        let (mut live, only) = (healthy(), [name("cp1")]);
+        live.nodes.remove(&name("w1"));
+        let all = conditions(&live, Expected { nodes: &only, control_planes: &only, members: 1 });
+        let details: Vec<&str> = all[..3].iter().map(|condition| condition.detail.as_str()).collect();
+        assert_eq!(details, ["1 node", "v1.30.14 on each of 1 control plane", "kube-proxy on 1 node"]);
     }
 
     #[test]

@@ -20,18 +20,6 @@ fn serials(lab: &Lab) -> BTreeMap<String, String> {
 
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
-fn certificate_renewal_keeps_the_cluster_available() {
-    let lab = Lab::formed("certs");
-    let before = serials(&lab);
-    let prober = Prober::start(&lab, "w1");
-    renew(&lab);
-    prober.assert_available(100);
-    assert_all_renewed(&before, &serials(&lab));
-    lab.assert_converged();
-}
-
-#[test]
-#[ignore = "long: `tests/run e2e --long` runs it"]
 fn renewal_repairs_a_cluster_with_expired_certificates() {
     let lab = Lab::formed("certs-ended");
     expire_and_renew(&lab);

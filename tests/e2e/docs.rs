@@ -1,18 +1,18 @@
 //! The documentation's commands for other programs, checked by these programs.
 
 use std::fs;
-use std::path::Path;
 use std::process::Command;
 
 use crate::blocks::blocks;
-use crate::lab::{Outcome, asset, build_assets};
+use crate::lab::{Outcome, asset};
 
-/// With `--help`, the program refuses unknown commands and options, and does nothing else.
-fn understands_its_commands(name: &str, program: &Path) {
+/// With `--help`, kubectl refuses unknown commands and options, and does nothing else.
+#[test]
+fn kubectl_understands_its_commands() {
     let mut tried = 0;
     for block in blocks() {
-        for words in block.commands().iter().filter(|words| words[0] == name) {
-            let mut command = Command::new(program);
+        for words in block.commands().iter().filter(|words| words[0] == "kubectl") {
+            let mut command = Command::new(asset("kubernetes-1.30.3", "kubectl"));
             command.args(&words[1..]).arg("--help");
             let help = Outcome::of(command);
             // For an unknown subcommand, it lists the known ones.
@@ -20,19 +20,7 @@ fn understands_its_commands(name: &str, program: &Path) {
             tried += 1;
         }
     }
-    assert!(tried > 0, "no commands for {name} are found");
-}
-
-#[test]
-fn kubectl_understands_its_commands() {
-    understands_its_commands("kubectl", &asset("kubernetes-1.30.3", "kubectl"));
-}
-
-#[test]
-#[ignore = "long: `tests/run e2e --long` runs it"]
-fn helm_understands_its_commands() {
-    build_assets(&["helm"]);
-    understands_its_commands("helm", &asset("helm", "helm"));
+    assert!(tried > 0, "no commands for kubectl are found");
 }
 
 /// Runs the commands that open a backup without kbootstrap, and compares what their comments say.

@@ -1,8 +1,8 @@
 //! Clusters whose image of etcd has no etcdutl can be backed up, restored and upgraded.
 
-use std::{fs, os::unix::fs::symlink};
+use std::fs;
 
-use crate::lab::{Lab, Outcome, Shape, asset, build_assets, released};
+use crate::lab::{Lab, Outcome, Shape, build_assets, released};
 use crate::restore::Backup;
 
 /// Boots a lab whose inventory asks for this etcd. Returns the lab, its inventory, and the lines that ask for it.
@@ -89,7 +89,7 @@ fn service_with_etcd_3_5_12_is_restored_and_upgraded() {
 fn etcd_3_6_4_is_restored_and_upgraded() {
     build_assets(&["release-1.34.3"]);
     let (lab, inventory, pin) = pinned("3.6.4", Shape::of(1, 0));
-    symlink(asset("release-1.34.3", "pkgs/core:"), lab.folder().join("www/core:")).expect("a link");
+    lab.offer("release-1.34.3");
     lab.edit_inventory(|text| text.replace("1.30.3", "1.34.3"));
     restored_and_upgraded(&lab, &inventory, &pin, ["3.6.4", "3.6.5"]);
 }

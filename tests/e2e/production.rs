@@ -27,6 +27,7 @@ fn from_commit_to_production() {
     let lab = &Lab::up("production", Shape::of(1, 1));
     Stages::on("production")
         .stage("up", || {
+            lab.offer("release-1.34.3");
             lab.edit_inventory(|text| text.replace("1.30.3", "1.34.3") + PLATFORM);
             up(lab, &[]);
         })

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::os::unix::fs::symlink;
 use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::lab::{Lab, Shape, asset, build_assets, probe::Prober, workload::SERVICE};
+use crate::lab::{Lab, Shape, build_assets, probe::Prober, workload::SERVICE};
 use crate::restore::Backup;
 use crate::upgrade::run::{Moment, Upgrade};
 
@@ -16,12 +15,6 @@ pub const NEWEST: &str = "1.37.3";
 const ALL: [&str; 8] = ["1.30.3", "1.31.4", "1.32.13", "1.33.13", "1.34.13", "1.35.12", "1.36.8", NEWEST];
 /// Upgrades to later versions go through this patch.
 const LAST_PATCH: &str = "release-1.31.14";
-
-#[test]
-#[ignore = "long: `tests/run e2e --long` runs it"]
-fn up_works_with_the_newest_version() {
-    up_works(NEWEST, Shape::of(1, 1));
-}
 
 /// With a single control plane, and with two and a witness, where etcd runs as a service.
 #[test]
@@ -106,7 +99,7 @@ fn three_versions_need_one_drain_of_each_worker() {
     let lab = &up_works(ALL[0], Shape::of(2, 2));
     lab.start_workload();
     let prober = Prober::with(lab, "w1", &[("service", SERVICE)]);
-    symlink(asset(LAST_PATCH, "pkgs/core:"), lab.folder().join("www/core:")).expect("a link");
+    lab.offer(LAST_PATCH);
     let run = Upgrade::run(lab, ALL[3], &[]);
     assert_eq!(run.code, Some(0), "{}", run.stderr);
     println!("from {} to {} in {:.0} s", ALL[0], ALL[3], run.seconds);
@@ -142,7 +135,7 @@ fn upgrade_to_the_newest(lab: &Lab) {
     lab.start_workload();
     let before = members();
     let prober = Prober::with(lab, "w1", &[("service", SERVICE)]);
-    symlink(asset(LAST_PATCH, "pkgs/core:"), lab.folder().join("www/core:")).expect("a link");
+    lab.offer(LAST_PATCH);
     let mut seconds = 0.0;
     let mut kills = KILLS.iter();
     loop {

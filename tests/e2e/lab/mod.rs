@@ -159,6 +159,11 @@ impl Lab {
         std::fs::write(self.inventory(), edit(&text)).expect("the inventory can be written");
     }
 
+    /// Serves the packages of this asset, instead of another patch of its minor version.
+    pub fn offer(&self, release: &str) {
+        std::os::unix::fs::symlink(asset(release, "pkgs/core:"), self.folder().join("www/core:")).expect("a link");
+    }
+
     /// Runs a subcommand of `tests/lab/lab` in this lab.
     pub fn lab(&self, subcommand: &str, arguments: &[&str]) -> Outcome {
         let mut command = lab_command(&[subcommand, "--id", self.cluster()]);

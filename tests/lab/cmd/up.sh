@@ -147,6 +147,8 @@ echo nameserver 10.77.0.1 > "$STATE/resolv.conf"
 write_inventory
 network_make "$subnets" "$strict" "$dual_stack"
 services_start "$www"
+# Another patch of the same minor version would hide these packages.
+if [ "$release" = "release-$kubernetes" ]; then ln -s "$(asset "$release")/pkgs/core:" "$STATE/www/core:"; fi
 if [ "$balancer" = 1 ]; then balancer_start; fi
 for node in $(node_names); do
   [ -n "$restore" ] || disk_make "$node" "$disk"

@@ -21,7 +21,8 @@ impl Scheduled {
         let (recipient, identity) = lab.age_key("schedule.key");
         let inventory = lab.inventory().display().to_string();
         let text = fs::read_to_string(&inventory).expect("an inventory");
-        let table = format!("[backup]\nrecipients = [\"{recipient}\"]\nschedule = \"daily\" # by night\nkeep = 2\n");
+        // The timer must not fire during the test.
+        let table = format!("[backup]\nrecipients = [\"{recipient}\"]\nschedule = \"yearly\" # by night\nkeep = 2\n");
         let ([_, secret], table) = (KEY, table + &s3::table(&lab));
         fs::write(&inventory, format!("{text}\n{table}")).expect("written");
         let up = lab.kbootstrap(&["up", &inventory, "--yes", "-vv"]);

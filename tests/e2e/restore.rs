@@ -6,7 +6,7 @@ use std::{fs, thread};
 
 use rand::{Rng, SeedableRng, rngs::StdRng};
 
-use crate::lab::{CONTROL_PLANES, Lab, Shape, long, running::Running, seed, until};
+use crate::lab::{CONTROL_PLANES, Lab, Shape, running::Running, seed, until};
 
 const RUN: Duration = Duration::from_secs(600);
 
@@ -82,6 +82,9 @@ impl<'a> Backup<'a> {
         let all = self.lab.kubectl(node, "get configmaps -o name").success();
         let has = |name: &str| all.lines().any(|line| line == format!("configmap/{name}"));
         assert!(has("before") && !has("after"), "{all}");
+        let status = self.lab.etcd_status(node);
+        let revision: u64 = status["header"]["revision"].as_str().expect("a text").parse().expect("a number");
+        assert!(revision > 100_000_000_000_000, "the revision doesn't follow the clock: {status}");
         let plan = self.lab.kbootstrap(&["plan", &self.inventory, "--exit-code"]);
         assert_eq!(plan.code, Some(0), "{plan}");
     }
@@ -110,9 +113,9 @@ fn restore_repairs_a_cluster_without_quorum() {
     assert!(!up.ok() && up.stderr.contains("unknown"), "{up}");
     let restore = backup.arguments(&["--yes-restore", lab.cluster()]);
     let mut random = StdRng::seed_from_u64(seed());
-    for _ in 0..if long() { 5 } else { 1 } {
+    for _ in 0..5 {
         let mut run = Running::start(&lab, &restore);
-        run.until(Duration::from_millis(random.random_range(3000..25000)), |event| event["event"] == "run-finished");
+        run.until(Duration::from_millis(random.random_range(3000..60000)), |_| false);
         let stderr = run.kill();
         println!("killed; it had said {:?}", stderr.lines().last().unwrap_or_default());
     }

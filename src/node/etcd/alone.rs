@@ -36,3 +36,45 @@ pub fn from_snapshot(context: &Context<'_>, folder: &str) -> String {
     let create = shell::file(include_str!("alone/from_snapshot.sh"), &[("kb_restore", &folder)]);
     render::snapshot::etcdutl(&context.spec.image_repository) + &create + "\n"
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::step::testing::sh_with;
+
+    const NOW: u64 = 1_800_000_000;
+
+    /// The revision that etcd starts with, if a snapshot with this one is restored at this time.
+    fn restored(revision: u64, time: u64) -> u64 {
+        let folder = tempfile::tempdir().unwrap();
+        let fakes = format!(
+            r#"date() {{ echo {time}; }}
+kb_put_member() {{ sed 's/.*--bump-revision \([^ ]*\) --mark-compacted$/\1/' "$KB_IN/restore.log"; }}
+kb_etcdutl() {{
+  if [ "$2" = status ]; then echo '{{"hash":7,"revision":{revision},"totalKey":3,"totalSize":4096}}'; else echo "$@"; fi
+}}
+"#
+        );
+        let at = folder.path().to_str().unwrap();
+        let variables = [("KB_IN", at), ("kb_restore", at), ("kb_name", "cp1"), ("kb_peer", "https://10.0.0.11:2380")];
+        let step = sh_with(&(fakes + include_str!("alone/from_snapshot.sh")), &variables).unwrap();
+        revision + step.trim().parse::<u64>().unwrap()
+    }
+
+    #[test]
+    fn each_restore_starts_above_all_revisions_that_clients_have_seen() {
+        let first = restored(9000, NOW);
+        let (newer_snapshot, seen) = (first + 100, first + 600_000);
+        for snapshot in [9000, 10, newer_snapshot] {
+            let second = restored(snapshot, NOW + 60);
+            assert!(second > seen, "{snapshot}");
+            assert!(restored(snapshot, NOW + 120) > second + 600_000, "{snapshot}");
+        }
+        assert!(first < 1 << 53);
+    }
+
+    #[test]
+    fn a_clock_that_is_behind_still_raises_the_revision() {
+        let snapshot = restored(9000, NOW);
+        assert_eq!(restored(snapshot, 0), snapshot + 1_000_000_000);
+    }
+}

@@ -82,6 +82,15 @@ fn change(key: &str, inventory: &mut DocumentMut, cluster: &str) -> Option<Strin
             set("network", "kind", value("routed"));
             "flannel"
         }
+        "network.kube-proxy" => {
+            // Only another pod network can replace it.
+            set("network", "kind", value("none"));
+            set("network", "kube-proxy", value(false));
+            if let Some(overrides) = inventory.get_mut("override").and_then(Item::as_table_like_mut) {
+                overrides.remove("kube-proxy");
+            }
+            "true"
+        }
         "etcd.layout" => {
             set("etcd", "layout", value("service"));
             "stacked"
@@ -116,6 +125,17 @@ fn write_inventory(lab: &Lab, inventory: &DocumentMut) -> PathBuf {
 
 fn path_str(path: &Path) -> &str {
     path.to_str().expect("a plain path")
+}
+
+/// Tells the author of a new key now, and not at the next run of the long tests.
+#[test]
+fn every_fixed_key_has_a_change() {
+    let nodes = ["cp2", "w1", "w2"].map(|name| format!("[[node]]\nname = '{name}'\n")).concat();
+    for key in KEYS.iter().filter(|key| key.class == Class::Fixed) {
+        let mut inventory: DocumentMut = nodes.parse().expect("it is TOML");
+        let running = change(key.path, &mut inventory, "lab");
+        assert_eq!(running.is_some(), inventory.to_string() != nodes, "{}", key.path);
+    }
 }
 
 #[test]

@@ -18,8 +18,8 @@ const ETCD: &str = "3.5.34-0";
 const KILLS: [(&str, &str, f64); 3] = [
     // Images and backups are there, but nothing has changed yet.
     ("cp3", "upgrade.backup", 0.0),
-    // During kubeadm upgrade.
-    ("cp2", "upgrade.server-divert-traffic", 5.0),
+    // During kubeadm upgrade. An earlier stage has moved cp2 to the end of the inventory.
+    ("cp3", "upgrade.server-divert-traffic", 5.0),
     // The node is drained, and its packages are changing.
     ("w1", "upgrade.drain", 0.5),
 ];
@@ -30,14 +30,14 @@ const MORE_KILLS: [(&str, &str, f64); 17] = [
     ("cp1", "upgrade.server-divert-traffic", 20.0),
     ("cp1", "upgrade.kubeadm", 0.0),
     ("cp1", "upgrade.server-healthy", 0.0),
-    ("cp3", "upgrade.divert-traffic", 1.0),
+    ("cp2", "upgrade.divert-traffic", 1.0),
     ("cp1", "upgrade.drain", 0.0),
     ("cp1", "runtime.service", 0.0),
     ("cp2", "upgrade.kubelet", 0.5),
     ("cp3", "upgrade.healthy", 0.0),
     ("w2", "upgrade.uncordon", 0.0),
     ("cp3", "upgrade.kubeadm-package", 0.0),
-    ("cp2", "upgrade.server-healthy", 0.0),
+    ("cp3", "upgrade.server-healthy", 0.0),
     ("cp2", "upgrade.drain", 0.0),
     ("w1", "upgrade.healthy", 0.0),
     ("w2", "upgrade.drain", 0.0),
@@ -69,7 +69,8 @@ pub fn upgrade_keeps_the_cluster_available(lab: &Lab) {
         "upgraded in {wall:.0} s with {} kills; {waited:.0} s of them waiting for pods and health",
         runs.len() - 1
     );
-    assert!(!long() || runs.len() > LEAST_KILLS, "it was killed only {} times", runs.len() - 1);
+    let least = if long() { LEAST_KILLS } else { KILLS.len() };
+    assert!(runs.len() > least, "it was killed only {} times", runs.len() - 1);
     assert_upgraded(lab, &before);
     prober.assert_available(500);
 }

@@ -63,6 +63,8 @@ fn up_works_behind_a_proxy() {
     let text = fs::read_to_string(lab.inventory()).expect("an inventory");
     fs::write(lab.inventory(), text.replace(SETTINGS, "")).expect("written");
     drop(proxy);
+    // Without the mirror, flannel's images come from another registry, so the nodes must reach it.
+    lab.run("nft", &["flush chain bridge faults input"]).success();
     lab.kbootstrap(&["up", "--yes", &inventory]).success();
     lab.assert_converged();
     let settings = "sudo grep -rlE '10.77.0.1:3128|override_path' /etc/apt /etc/containerd /etc/systemd/system";

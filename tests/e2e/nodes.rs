@@ -125,7 +125,17 @@ impl Fleet<'_> {
             3000,
         );
         self.assert_plan_is_empty();
-        through(&["node", "replace", &self.inventory, "cp3", "--yes", "--delete-local-data"], 6000);
+        let replace = ["node", "replace", &self.inventory, "cp3", "--yes", "--delete-local-data"];
+        through(&replace, 6000);
+        self.assert_plan_is_empty();
+        // The random kills all come before the join.
+        let mut run = Running::start(self.lab, &replace);
+        let joins = run.until(Duration::from_secs(300), |event| is(event, "op-started", "cp3", "kubernetes.join"));
+        assert!(joins, "{}", run.kill());
+        until("cp3 is a member", Duration::from_secs(120), || self.lab.etcd_members("cp2").len() == 3);
+        run.kill();
+        self.run(&replace);
+        assert_eq!(self.voters("cp2").len(), 3);
         self.assert_plan_is_empty();
         through(&["reset", &self.inventory, "--yes-delete", self.lab.cluster()], 1500);
     }

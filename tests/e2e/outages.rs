@@ -1,12 +1,13 @@
 //! The connection, a node's power, its disk or a service fails during `up`. Everything unaffected continues, and the rest
 //! fails in bounded time with an error that names the node and the step. Then the same `up` converges.
 
+use std::fs;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
 use crate::lab::{
-    Lab, Shape, long,
+    Lab, Shape,
     running::{Running, is},
 };
 
@@ -89,9 +90,12 @@ fn up_with_faults(lab: &Lab, faults: [Fault; 3]) {
 fn outages_fail_only_the_affected_nodes() {
     let lab = Lab::up("outages", Shape::of(3, 2));
     let mut faults = [Fault::Cut, Fault::Dropped, Fault::Power];
-    for round in 0..if long() { 3 } else { 1 } {
+    let inventory = fs::read_to_string(lab.inventory()).expect("an inventory");
+    for round in 0..3 {
         if round > 0 {
             lab.nodes().iter().for_each(|node| lab.wipe(node));
+            // Without the CA of the cluster that is gone.
+            lab.edit_inventory(|_| inventory.clone());
         }
         up_with_faults(&lab, faults);
         faults.rotate_right(1);
@@ -120,8 +124,9 @@ fn finish(mut run: Running) -> (Option<i32>, Vec<String>) {
             )
         })
         .collect();
-    println!("failed: {failures:#?}");
-    (run.end(Duration::from_secs(60)).code, failures)
+    let ended = run.end(Duration::from_secs(60));
+    println!("failed: {failures:#?}\n{}", ended.stderr);
+    (ended.code, failures)
 }
 
 /// A node hangs, and a registry accepts connections but never responds. The run must end in bounded time and complete the

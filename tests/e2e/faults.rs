@@ -120,11 +120,7 @@ fn up_resumes_after_kills_at_any_time() {
         if !long() || points >= 25 {
             break;
         }
-        for node in lab.nodes() {
-            lab.wipe(&node);
-        }
-        // Without the CA of the cluster that is gone.
-        fs::write(lab.inventory(), &inventory).expect("written");
+        lab.start_over(&inventory);
     }
     assert!(points >= 5, "only {points} points were reached");
     eprintln!("  {points} points");

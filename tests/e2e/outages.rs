@@ -93,9 +93,7 @@ fn outages_fail_only_the_affected_nodes() {
     let inventory = fs::read_to_string(lab.inventory()).expect("an inventory");
     for round in 0..3 {
         if round > 0 {
-            lab.nodes().iter().for_each(|node| lab.wipe(node));
-            // Without the CA of the cluster that is gone.
-            lab.edit_inventory(|_| inventory.clone());
+            lab.start_over(&inventory);
         }
         up_with_faults(&lab, faults);
         faults.rotate_right(1);

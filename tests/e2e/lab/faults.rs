@@ -51,6 +51,12 @@ impl Lab {
         self.lab("wipe", &[node]).success();
     }
 
+    /// Wipes all nodes, and puts back the inventory from before the cluster, which has no `ca-sha256`.
+    pub fn start_over(&self, inventory: &str) {
+        self.nodes().iter().for_each(|node| self.wipe(node));
+        self.edit_inventory(|_| inventory.to_owned());
+    }
+
     /// Saves the disks of all nodes as `name`. The nodes are off while it copies.
     pub fn save(&self, name: &str) {
         self.lab("save", &[name]).success();

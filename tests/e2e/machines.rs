@@ -188,7 +188,7 @@ fn finish(lab: &Lab, command: &str, more: &[&str]) {
     let arguments = [&[command, &inventory, "--yes"], more].concat();
     until(command, RUN, || {
         let ended = Running::start(lab, &arguments).end(RUN);
-        eprintln!("  {command} ended with {:?}: {}", ended.code, ended.stderr);
+        eprintln!("  {command}: {ended:?}");
         ended.code == Some(0)
     });
     lab.assert_converged();

@@ -93,7 +93,7 @@ fn ubuntu_joins_during_an_unattended_upgrade() {
     let text = fs::read_to_string(&inventory).expect("an inventory");
     fs::write(&inventory, format!("[firewall]\nmanage = true\n\n{text}")).expect("written");
     let mut run = Running::up(&lab, &[]);
-    run.until(RUN, |event| is(event, "op-finished", "w1", "packages.install"));
+    assert!(run.until(RUN, |event| is(event, "op-finished", "w1", "packages.install")), "{}", run.kill());
     lab.ssh("w1", "sudo unattended-upgrade").success();
     run.end(RUN).with(0);
     let libc = lab.ssh("w1", "dpkg-query -W -f='${Version}' libc6:amd64").success();
@@ -119,7 +119,7 @@ fn ubuntu_joins_during_an_unattended_upgrade() {
 fn ubuntu_with_rust_tools_joins() {
     let shape = Shape { vms: vec!["w1=ubuntu"], variants: vec![("w1", "ubuntu-26-04")], ..Shape::of(1, 1) };
     let lab = Lab::up("machine-rust-tools", shape);
-    assert!(lab.ssh("w1", "sudo --version; ls --version").success().contains("sudo-rs"));
+    assert!(lab.ssh("w1", "sudo --version 2>&1").success().contains("sudo-rs"));
     Running::up(&lab, &[]).end(RUN).with(0);
     lab.assert_converged();
 }

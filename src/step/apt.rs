@@ -72,6 +72,18 @@ echo . >> "$log"
         }
     }
 
+    /// As in Debian 12, and in Debian 13.
+    #[test]
+    fn locks_are_recognized_in_the_words_of_each_dpkg() {
+        for holder in ["another", "/usr/bin/python3.13"] {
+            let folder = tempfile::tempdir().unwrap();
+            let said = format!("dpkg: error: dpkg frontend lock was locked by {holder} process with pid 7");
+            let dpkg = format!("[ ! -e \"$0.tried\" ] || exit 0\n: > \"$0.tried\"\necho '{said}' >&2\nexit 2");
+            let script = in_no_time(folder.path(), &with_library(&format!("{FUNCTIONS}\nkb_configure")));
+            sh_with(&script, &[("PATH", &programs(folder.path(), &[("dpkg", &dpkg)]))]).unwrap();
+        }
+    }
+
     #[test]
     fn waiting_ends_with_the_error_of_apt() {
         let folder = tempfile::tempdir().unwrap();

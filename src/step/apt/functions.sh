@@ -15,7 +15,7 @@ kb_unlocked() {
     { kb_errors=$("$@" 2>&1 >&3 3>&-) || kb_status=$?; } 3>&1
     case $kb_status:$kb_errors in
       0:*) break ;;
-      *'Could not get lock'* | *'locked by another process'*) ;;
+      *'Could not get lock'* | *' locked by '*' process'*) ;;
       *) break ;;
     esac
     [ "$(kb_uptime)" -lt "$kb_lock_deadline" ] || break

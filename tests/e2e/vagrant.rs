@@ -11,7 +11,8 @@ fn vagrant_up_and_kbootstrap_up_create_a_cluster() {
     let mut install = Command::new("bash");
     install.args(["-c", ". lib/common.sh; . lib/host.sh; need_host_tools \"$@\"", "install"]);
     install.args(["vagrant:vagrant-libvirt", "libvirtd:libvirt-daemon", "qemu-img:qemu-utils"]);
-    install.arg("qemu-system-x86_64:qemu-system-x86").current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab"));
+    install.args(["qemu-system-x86_64:qemu-system-x86", "iptables:iptables"]);
+    install.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab"));
     Outcome::of(install).success();
     build_assets(&["vm-ubuntu"]);
     // The VMs only use its network. A lab needs at least one node.

@@ -52,6 +52,7 @@ use crate::{
         value::name::NodeName,
     },
     node::{self, upgrade::Stage},
+    render::images::pinned_etcd,
     step::op,
 };
 
@@ -111,13 +112,16 @@ pub fn oldest_kubelet(spec: &ClusterSpec, live: &Live) -> Option<KubeVersion> {
 }
 
 /// The release of all control planes, if an interrupted upgrade to it must be finished before the one to `next`: it has left a
-/// node cordoned, or a worker that would be too old.
+/// node cordoned, a worker that would be too old, or the witness with an older etcd.
 pub fn unfinished(spec: &ClusterSpec, live: &Live, next: KubeVersion) -> Option<Release> {
     let versions = versions(spec, live);
     let is_cordoned = |node: &NodeSpec| live.nodes.get(&node.name).is_some_and(|node| node.cordoned);
     let is_too_old = oldest_kubelet(spec, live).is_some_and(|oldest| !may_stay(oldest, next));
-    Release::of(*versions.first()?)
-        .filter(|_| versions.len() == 1 && (is_too_old || spec.nodes.iter().any(is_cordoned)))
+    let release = Release::of(*versions.first()?)?;
+    // The witness gets its etcd together with its kubelet.
+    let witness = spec.witness.as_ref().and_then(|name| Release::of(kubelet(live, name)?));
+    let has_older_etcd = pinned_etcd(spec).is_none() && witness.is_some_and(|its| its.etcd != release.etcd);
+    (versions.len() == 1 && (is_too_old || has_older_etcd || spec.nodes.iter().any(is_cordoned))).then_some(release)
 }
 
 /// The versions of the control planes' API servers and kubelets.

@@ -279,6 +279,26 @@ fn a_batch_leaves_every_zone_a_worker() {
 }
 
 #[test]
+fn interrupted_upgrade_is_finished_if_the_next_one_cannot_begin() {
+    // The control planes have 1.36, and the next version is 1.37.
+    let finishes = |worker: &str, version: &str| {
+        let mut world = World::new("1.37.3");
+        world.spec.witness = Some(name("w1"));
+        for node in ["cp1", "cp2", "cp3", "w1", "w2", "w3"] {
+            world.kubelet(node, "1.36.8");
+            world.pods(node, "1.36.8");
+        }
+        world.kubelet(worker, version);
+        let release = unfinished(&world.spec, &world.live, world.spec.kubernetes());
+        release.is_some_and(|release| release.kubernetes.minor() == 36)
+    };
+    assert!(!finishes("w1", "1.36.8"));
+    assert!(!finishes("w2", "1.35.12"), "a worker may skip a version");
+    assert!(finishes("w2", "1.33.13"), "its kubelet would be too old");
+    assert!(finishes("w1", "1.35.12"), "the witness has an older etcd");
+}
+
+#[test]
 fn interrupted_apply_is_repeated() {
     let mut world = World::new("1.31.13");
     // The static pods are new, but nothing shows what came after them.

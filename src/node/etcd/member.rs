@@ -2,7 +2,7 @@
 //! others, joined later, restarted with a new configuration, and removed when it's no longer wanted.
 
 use super::{
-    certificate, conversion, guard, membership,
+    certificate, conversion, guard, membership, old_entries,
     service::{RESTART_S, end, restart_text, unit, variables},
 };
 use crate::{
@@ -137,8 +137,9 @@ fn in_the_cluster(context: &Context<'_>) -> Verdict {
             diff.push(format!("~ {}: restart", EtcdLayout::UNIT));
             Verdict::Change(Change {
                 diff,
-                ops: [install(context), restart(context, &wanted)]
+                ops: old_entries::skip(context)
                     .into_iter()
+                    .chain([install(context), restart(context, &wanted)])
                     .chain(super::maintenance::make_room(context))
                     .collect(),
                 disrupts: Some(format!("the etcd member on {name} restarts")),

@@ -8,6 +8,7 @@ pub(super) mod guard;
 pub mod maintenance;
 pub(super) mod member;
 pub(super) mod membership;
+pub mod old_entries;
 pub mod recovery;
 pub mod repair;
 pub(super) mod service;

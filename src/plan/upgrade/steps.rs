@@ -95,6 +95,10 @@ pub fn parts(upgrading: &Upgrading, steps: &[Step], context: &Context<'_>, stage
             before.push(backup(context, from));
         }
     }
+    // As a service, etcd gets this with its restart.
+    if let (Etcd::Changes, Some(op)) = (etcd(upgrading, context.node), etcd::old_entries::skip(context)) {
+        before.push(runs("upgrade.etcd-log", "the new etcd can read its log", vec![op]));
+    }
     if stage.is_done() && !disturbs && !cordoned {
         before.extend(inside);
         return Parts { prepare: before, ..Parts::default() };

@@ -257,6 +257,20 @@ fn certificates_of_the_etcd_service_are_renewed_in_the_turn_of_their_node() {
 }
 
 #[test]
+fn static_pod_of_etcd_gets_a_snapshot_before_3_7() {
+    for (running, is_needed) in [("3.6.16", true), ("3.7.0", false)] {
+        let mut world = World::new("1.37.3");
+        world.pods("cp1", "1.36.8");
+        let image = format!("registry.k8s.io/etcd:{running}-0");
+        world.live.static_pods.insert((name("cp1"), "etcd".to_owned()), pod(&image));
+        world.seen("cp1").facts.kubernetes.etcd.as_mut().unwrap().version = running.into();
+        let steps = changes(&world.plan(), "cp1");
+        let mut before = steps.iter().take_while(|step| *step != "upgrade.kubeadm");
+        assert_eq!(before.any(|step| step == "upgrade.etcd-log"), is_needed, "{steps:?}");
+    }
+}
+
+#[test]
 fn a_batch_leaves_every_zone_a_worker() {
     let mut world = World::new("1.31.13");
     let zone = |world: &mut World, node: &str, zone: &str| {

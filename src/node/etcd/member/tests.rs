@@ -59,6 +59,19 @@ fn only_changed_members_restart() {
 }
 
 #[test]
+fn member_gets_a_snapshot_before_3_7() {
+    let mut world = service(World::live("w1"));
+    set_running(&mut world, "w1");
+    world.seen.facts.kubernetes.etcd = Some(world.etcd_mut().clone());
+    for (from, to, is_needed) in [("3.6.16", "1.37", true), ("3.6.6", "1.36", false), ("3.7.0", "1.37", false)] {
+        world.seen.facts.kubernetes.etcd.as_mut().unwrap().version = from.into();
+        world.spec.release = to.parse().unwrap();
+        let restart = change(world.judge("w1", judge));
+        assert_eq!(kinds(&restart), ["etcd.log-snapshot", "etcd.install", "etcd.restart"][usize::from(!is_needed)..]);
+    }
+}
+
+#[test]
 fn crash_loop_does_not_count_as_running() {
     let mut world = service(World::live("w1"));
     set_running(&mut world, "w1");

@@ -1,0 +1,69 @@
+//! Keeps etcd 3.7 from reading what etcd 3.5 wrote into a member's log.
+//!
+//! A member replays its log from its newest snapshot. Each start of a member with 3.5 adds an entry in the format of API v2, and
+//! 3.7 panics on those, at every start. They are still there if the cluster had 3.6 only for a short time.
+
+use crate::{
+    model::{run::op::Op, spec::etcd::EtcdLayout},
+    render::images::etcd_tag,
+    shell,
+    step::{Context, op},
+};
+
+/// Enough for 10,000 writes on a slow disk.
+const SNAPSHOT_S: u32 = 600;
+
+/// Puts a snapshot behind those entries, if this node's member is about to go from 3.6 to 3.7.
+pub fn skip(context: &Context<'_>) -> Option<Op> {
+    let running = &context.seen.facts.kubernetes.etcd.as_ref()?.version;
+    let is_due = running.starts_with("3.6.") && etcd_tag(context.spec).trim_start_matches('v').starts_with("3.7.");
+    is_due.then(|| {
+        let script = EtcdLayout::credentials() + "\n" + &script(context.spec.etcd.data_folder(), SNAPSHOT_S);
+        op::node("etcd.log-snapshot", "let etcd take a snapshot of its log, if 3.7 needs one", script, SNAPSHOT_S + 60)
+    })
+}
+
+fn script(data: &str, seconds: u32) -> String {
+    shell::file(
+        include_str!("old_entries/skip.sh"),
+        &[("kb_data", &data), ("kb_member", &EtcdLayout::local_url()), ("kb_seconds", &seconds)],
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+    use crate::step::testing::{programs, sh_with};
+
+    /// The part of a snapshot that has the cluster's version.
+    fn snapshot(version: &str) -> String {
+        format!(r#"{{"Path":"/0/version","CreatedIndex":3,"ModifiedIndex":3,"Value":"{version}","Children":null}}"#)
+    }
+
+    /// Runs the script on a member with snapshots of these versions. `curl` runs in their folder. Returns how often it ran.
+    fn rounds(versions: &[&str], curl: &str, seconds: u32) -> Result<usize, String> {
+        let curl = format!("cd \"$DATA/member/snap\"; echo >> rounds; {curl}");
+        let folder = tempfile::tempdir().unwrap();
+        let path = programs(folder.path(), &[("curl", &curl)]);
+        let (data, snap) = (folder.path().to_str().unwrap(), folder.path().join("member/snap"));
+        fs::create_dir_all(&snap).unwrap();
+        fs::write(snap.join("rounds"), "").unwrap();
+        for (index, version) in versions.iter().enumerate() {
+            fs::write(snap.join(format!("{index}.snap")), snapshot(version)).unwrap();
+        }
+        let script = format!("kb_etcd_ca= kb_etcd_crt= kb_etcd_key=\n{}", script(data, seconds));
+        sh_with(&script, &[("PATH", &path), ("DATA", data)])?;
+        Ok(fs::read_to_string(snap.join("rounds")).unwrap().len())
+    }
+
+    #[test]
+    fn log_grows_only_until_there_is_a_snapshot_of_3_6() {
+        let third = format!("[ $(wc -l < rounds) = 3 ] && echo '{}' > 9.snap", snapshot("3.6.0"));
+        assert_eq!(rounds(&["3.5.0", "3.6.0"], &third, 60), Ok(0));
+        assert_eq!(rounds(&["3.5.0"], &third, 60), Ok(3));
+        assert_eq!(rounds(&[], &third, 60), Ok(3));
+        assert!(rounds(&["3.5.0"], "exit 7", 0).unwrap_err().contains("etcd took no new snapshot"));
+    }
+}

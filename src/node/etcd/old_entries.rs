@@ -5,7 +5,10 @@
 
 use crate::{
     model::{run::op::Op, spec::etcd::EtcdLayout},
-    render::images::etcd_tag,
+    render::{
+        images::etcd_tag,
+        static_pods::{Component, flags},
+    },
     shell,
     step::{Context, op},
 };
@@ -18,7 +21,10 @@ pub fn skip(context: &Context<'_>) -> Option<Op> {
     let running = &context.seen.facts.kubernetes.etcd.as_ref()?.version;
     let is_due = running.starts_with("3.6.") && etcd_tag(context.spec).trim_start_matches('v').starts_with("3.7.");
     is_due.then(|| {
-        let script = EtcdLayout::credentials() + "\n" + &script(context.spec.etcd.data_folder(), SNAPSHOT_S);
+        // The user's flags can move the data.
+        let flags = flags(context.spec, context.node, Component::Etcd);
+        let data = flags.get("data-dir").map_or(context.spec.etcd.data_folder(), String::as_str);
+        let script = EtcdLayout::credentials() + "\n" + &script(data, SNAPSHOT_S);
         op::node("etcd.log-snapshot", "let etcd take a snapshot of its log, if 3.7 needs one", script, SNAPSHOT_S + 60)
     })
 }
@@ -35,7 +41,7 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use crate::step::testing::{programs, sh_with};
+    use crate::step::testing::{self, World, change, programs, sh_with};
 
     /// The part of a snapshot that has the cluster's version.
     fn snapshot(version: &str) -> String {
@@ -56,6 +62,18 @@ mod tests {
         let script = format!("kb_etcd_ca= kb_etcd_crt= kb_etcd_key=\n{}", script(data, seconds));
         sh_with(&script, &[("PATH", &path), ("DATA", data)])?;
         Ok(fs::read_to_string(snap.join("rounds")).unwrap().len())
+    }
+
+    #[test]
+    fn snapshots_are_looked_for_where_the_data_is() {
+        let mut world = World::live("cp1");
+        world.spec.release = "1.37".parse().unwrap();
+        let moved = r#"{"etcd":{"local":{"extraArgs":{"data-dir":"/var/lib/etcd/data"}}}}"#;
+        world.spec.overrides.cluster = serde_json::from_str(moved).unwrap();
+        world.etcd_mut().version = "3.6.16".into();
+        world.seen.facts.kubernetes.etcd = Some(world.etcd_mut().clone());
+        let skips = change(world.judge("cp1", |context| op::change(Vec::new(), skip(context).into_iter().collect())));
+        assert!(testing::script(&skips, 0).contains("kb_data=/var/lib/etcd/data"));
     }
 
     #[test]

@@ -28,7 +28,7 @@ const TESTS: [&str; 16] = [
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn conformance_tests_pass_with_the_default_security_settings() {
-    build_assets(&["conformance"]);
+    build_assets(&["conformance", "release-1.31"]);
     let lab = Lab::up("conformance", Shape::of(1, 2));
     let inventory = lab.inventory().display().to_string();
     let text = fs::read_to_string(&inventory).expect("an inventory");

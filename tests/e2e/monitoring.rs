@@ -18,7 +18,7 @@ const MINUTES: Duration = Duration::from_secs(300);
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn the_cluster_is_watched() {
-    build_assets(&["image-haproxy", "image-logs", "image-monitoring"]);
+    build_assets(&["image-haproxy", "image-logs", "image-monitoring", "image-storage", "release-1.31"]);
     let lab =
         &Lab::up("monitoring", Shape { variants: vec![("all", "no-forwarding,max-sessions-2")], ..Shape::of(2, 1) });
     let outside = &Outside::start(lab);

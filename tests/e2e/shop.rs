@@ -26,7 +26,7 @@ const NAMESPACE: &str = "apiVersion: v1\nkind: Namespace\nmetadata: {name: shop}
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn sample_application_has_a_certificate_and_scales() {
-    build_assets(&["image-metrics", "image-storage"]);
+    build_assets(&["helm", "image-metrics", "image-storage"]);
     save_published_manifests();
     build_assets(&[&release(NEWEST)]);
     let lab = Lab::up("shop", Shape::of(1, 2));

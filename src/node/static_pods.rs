@@ -112,6 +112,18 @@ mod tests {
         manifest.text()
     }
 
+    #[test]
+    fn another_repository_brings_no_other_minor_version_of_etcd() {
+        let mut world = World::live("cp2");
+        world.spec.release = "1.36".parse().unwrap();
+        let text = manifest(&world, Component::Etcd, |_| {}).replace("registry.k8s.io", "old.example");
+        world.file(&Component::Etcd.manifest(), &text);
+        assert!(change(world.judge("cp2", judge)).diff.concat().contains("etcd image"));
+        world.spec.release = "1.37".parse().unwrap();
+        let verdict = world.judge("cp2", judge);
+        assert!(matches!(verdict, Verdict::Satisfied), "{verdict:?}");
+    }
+
     fn world() -> World {
         let mut world = World::live("cp2");
         for component in Component::ALL {

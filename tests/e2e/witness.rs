@@ -69,7 +69,13 @@ fn etcd_layout_stays_when_nodes_change() {
     assert_eq!(lab.ssh("w1", "ls /etc/kbootstrap/etcd /opt/kbootstrap/etcd 2> /dev/null; true").success(), "");
     fleet.run(&["node", "remove", &fleet.inventory, "cp3", "--yes", "--delete-local-data"]);
     fleet.assert_healthy("cp1", &["cp1", "cp2", "w1"]);
+    // Neither command installs this etcd, which couldn't read the data.
+    let inventory = fleet.text();
+    lab.edit_inventory(|text| format!("{text}\n[override.cluster]\netcd.local.imageTag = \"3.4.13-0\"\n"));
+    let refused = lab.kbootstrap(&["up", &fleet.inventory, "--yes"]);
+    assert!(!refused.ok() && refused.to_string().contains("the data of a newer minor version"), "{refused}");
     fleet.run(&["certs", "renew", &fleet.inventory, "--yes"]);
+    fs::write(&fleet.inventory, inventory).expect("an inventory");
     fleet.assert_healthy("cp1", &["cp1", "cp2", "w1"]);
     fleet.run(&["node", "remove", &fleet.inventory, "w1", "--yes", "--delete-local-data"]);
     fleet.assert_healthy("cp1", &["cp1", "cp2", "w2"]);

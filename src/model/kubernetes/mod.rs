@@ -1,6 +1,7 @@
 //! Facts about Kubernetes itself: its versions, kinds and quantities, and how it places, evicts and defaults.
 
 pub mod drain;
+pub mod etcd_version;
 pub mod kinds;
 pub mod placement;
 pub mod quantity;

@@ -1,12 +1,11 @@
 //! Certificates of an etcd member that runs as a service: its own, and its copy of the CA certificate.
 
-use super::service::{RESTART_S, restart_text, variables};
+use super::service::{RESTART_S, restart_unchanged, variables};
 use crate::{
     model::{
         run::op::{Excuse, Late, Op},
         spec::etcd::EtcdLayout,
     },
-    render::etcd::unit,
     shell,
     step::{Context, op},
 };
@@ -26,7 +25,7 @@ pub(super) fn bring() -> String {
 /// member is healthy until most have a new one.
 pub fn renew(context: &Context<'_>, lives: bool) -> Op {
     let restart = match lives {
-        true => restart_text(context, &unit(context.spec, context.node)),
+        true => restart_unchanged(context),
         false => format!("systemctl restart --no-block {}", EtcdLayout::UNIT),
     };
     let what = "renew the certificate of its etcd member and restart it";
@@ -44,6 +43,6 @@ pub fn reissue() -> Op {
 
 /// The member reads the CAs that it trusts only at startup.
 pub fn reread(context: &Context<'_>) -> Op {
-    let script = restart_text(context, &unit(context.spec, context.node));
+    let script = restart_unchanged(context);
     op::node("etcd.restart", "restart its etcd member while the others are healthy", script, RESTART_S).stops_member()
 }

@@ -4,20 +4,23 @@
 use super::{
     certificate, conversion, guard, membership, old_entries,
     service::{RESTART_S, end, restart_text, unit, variables},
+    version::Oldest,
 };
 use crate::{
     model::{
+        kubernetes::etcd_version::EtcdVersion,
         run::{
             op::{Excuse, Late, Op},
             plan::{Change, Verdict},
         },
-        spec::etcd::EtcdLayout,
+        spec::{etcd::EtcdLayout, node::NodeSpec},
         state::{
             believed,
             live::Cluster,
             observe::{ContentRead, Read},
             trouble::Trouble,
         },
+        value::name::NodeName,
     },
     render::{etcd, images, static_pods::Component},
     shell,
@@ -122,7 +125,7 @@ fn sealed(context: &Context<'_>) -> Verdict {
 }
 
 fn in_the_cluster(context: &Context<'_>) -> Verdict {
-    let (name, there) = (&context.node.name, &context.seen.facts.kubernetes);
+    let there = &context.seen.facts.kubernetes;
     let data = there.etcd_service;
     let is_damaged = !data || !matches!(there.etcd_state.trouble, None | Some(Trouble::Stopped | Trouble::Crashes(_)));
     match membership::member(context) {
@@ -130,24 +133,38 @@ fn in_the_cluster(context: &Context<'_>) -> Verdict {
         // `plan::damage` names the repair. It mustn't be refused because of another damaged member.
         membership::Member::Votes if is_damaged => Verdict::Satisfied,
         membership::Member::Votes if guard::must_wait(context).is_some() => sealed(context),
-        membership::Member::Votes => {
-            let wanted = etcd::unit(context.spec, context.node);
-            let found = context.seen.text(etcd::UNIT_PATH);
-            let mut diff = found.map(|found| diff::lines(&found, &wanted)).unwrap_or_default();
-            diff.push(format!("~ {}: restart", EtcdLayout::UNIT));
-            Verdict::Change(Change {
-                diff,
-                ops: old_entries::skip(context)
-                    .into_iter()
-                    .chain([install(context), restart(context, &wanted)])
-                    .chain(super::maintenance::make_room(context))
-                    .collect(),
-                disrupts: Some(format!("the etcd member on {name} restarts")),
-            })
-        }
+        membership::Member::Votes => restarts(context),
         membership::Member::Unknown => nobody_tells(),
         membership::Member::None | membership::Member::Learns => joins(context),
     }
+}
+
+/// Gives a voting member the wanted unit.
+fn restarts(context: &Context<'_>) -> Verdict {
+    let (spec, name) = (context.spec, &context.node.name);
+    let is_believed = |other: &NodeName| other == name || spec.node(other).is_some_and(NodeSpec::is_control_plane);
+    let oldest = Oldest::of(context.facts.iter().filter(|(other, _)| is_believed(other)));
+    if let Some(refusal) = oldest.and_then(|oldest| oldest.too_old(spec).or_else(|| oldest.too_new(spec))) {
+        return Verdict::Refused(refusal);
+    }
+    let wanted = etcd::unit(spec, context.node);
+    let mut diff = context.seen.text(etcd::UNIT_PATH).map(|found| diff::lines(&found, &wanted)).unwrap_or_default();
+    diff.push(format!("~ {}: restart", EtcdLayout::UNIT));
+    let mut ops = snapshot(context).unwrap_or_default();
+    ops.extend([install(context), restart(context, &wanted)]);
+    ops.extend(super::maintenance::make_room(context));
+    Verdict::Change(Change { diff, ops, disrupts: Some(format!("the etcd member on {name} restarts")) })
+}
+
+/// The snapshot before etcd 3.7. A member that is down starts with its old version for that.
+fn snapshot(context: &Context<'_>) -> Option<Vec<Op>> {
+    if context.seen.facts.kubernetes.etcd.is_some() {
+        return old_entries::skip(context).map(|skip| vec![skip]);
+    }
+    let found = context.seen.text(etcd::UNIT_PATH)?;
+    let tag = etcd::tag_of(&found)?;
+    let skip = old_entries::skip_from(context, EtcdVersion::of(tag)?)?;
+    Some(vec![restart(context, &etcd::unit_with(context.spec, context.node, tag)), skip])
 }
 
 fn nobody_tells() -> Verdict {

@@ -13,3 +13,4 @@ pub mod recovery;
 pub mod repair;
 pub(super) mod service;
 pub mod takeover;
+pub mod version;

@@ -3,8 +3,9 @@
 //! A member replays its log from its newest snapshot. Each start of a member with 3.5 adds an entry in the format of API v2, and
 //! 3.7 panics on those, at every start. They are still there if the cluster had 3.6 only for a short time.
 
+use super::version;
 use crate::{
-    model::{run::op::Op, spec::etcd::EtcdLayout},
+    model::{kubernetes::etcd_version::EtcdVersion, run::op::Op, spec::etcd::EtcdLayout},
     render::{
         images::etcd_tag,
         static_pods::{Component, flags},
@@ -16,10 +17,14 @@ use crate::{
 /// Enough for 10,000 writes on a slow disk.
 const SNAPSHOT_S: u32 = 600;
 
-/// Puts a snapshot behind those entries, if this node's member is about to go from 3.6 to 3.7.
+/// Puts a snapshot behind those entries, if this node's running member is about to go from 3.6 to 3.7.
 pub fn skip(context: &Context<'_>) -> Option<Op> {
-    let running = &context.seen.facts.kubernetes.etcd.as_ref()?.version;
-    let is_due = running.starts_with("3.6.") && etcd_tag(context.spec).trim_start_matches('v').starts_with("3.7.");
+    skip_from(context, version::running(&context.seen.facts)?)
+}
+
+/// The same for a member that will run this version by then.
+pub(super) fn skip_from(context: &Context<'_>, from: EtcdVersion) -> Option<Op> {
+    let is_due = from.minor == (3, 6) && EtcdVersion::of(etcd_tag(context.spec))?.minor == (3, 7);
     is_due.then(|| {
         // The user's flags can move the data.
         let flags = flags(context.spec, context.node, Component::Etcd);

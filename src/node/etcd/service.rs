@@ -57,6 +57,11 @@ pub fn restart_text(context: &Context<'_>, unit: &str) -> String {
     guard::functions() + &functions(context, unit) + &restart
 }
 
+/// The same with the unit that the member has at that time. The inventory may name a version that isn't installed.
+pub fn restart_unchanged(context: &Context<'_>) -> String {
+    restart_text(context, "")
+}
+
 /// The shell function `kb_await_member`, which waits until this machine's member is healthy.
 pub fn healthy() -> String {
     let functions = shell::file(

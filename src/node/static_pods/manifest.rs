@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value as Json, json};
 
 use crate::{
+    model::kubernetes::etcd_version::EtcdVersion,
     node::rotate::files::SIGNING,
     pki::is_bundle,
     render::{
@@ -66,7 +67,10 @@ impl Manifest {
         let image = images::of_component(context.spec, component).to_string();
         let found = container.get("image").and_then(Value::as_str).unwrap_or_default().to_owned();
         // Another version of the same image is up to the upgrade, even an unfinished one.
-        let other = untagged(&found) != untagged(&image);
+        // So is another minor version of etcd from anywhere: it has rules.
+        let minor = |image: &str| Some(EtcdVersion::of(image.rsplit(':').next()?)?.minor);
+        let is_upgrade = component == Component::Etcd && minor(&found).zip(minor(&image)).is_some_and(|(a, b)| a != b);
+        let other = untagged(&found) != untagged(&image) && !is_upgrade;
         // The flags must fit the etcd that runs here, which may still be the one from before an upgrade.
         let tag = if other { image.as_str() } else { found.as_str() }.rsplit(':').next().unwrap_or_default();
         let mut wanted = flags_with(context.spec, context.node, component, tag);

@@ -6,11 +6,14 @@ use std::collections::BTreeSet;
 use super::{Known, Upgrading, may_stay, way::KUBELET_BEHIND};
 use crate::{
     model::{
-        kubernetes::{release::Release, version::KubeVersion},
+        kubernetes::{etcd_version::EtcdVersion, release::Release, version::KubeVersion},
         run::plan::{Item, Notice, Refusal},
         value::name::NodeName,
     },
-    node::upgrade::pod_version,
+    node::{
+        etcd::version::{Oldest, PIN},
+        upgrade::pod_version,
+    },
     pki,
     plan::{basis::refuse_unlisted, checked, roll::member_fault},
     render,
@@ -143,49 +146,21 @@ fn way(upgrading: &Upgrading, versions: &Versions) -> Option<Refusal> {
 
 /// etcd's own rules for upgrades. The table in `model/kubernetes/release.rs` fulfils them, but the inventory may set another version.
 fn etcd_version(upgrading: &Upgrading, versions: &Versions) -> Option<Refusal> {
-    let tag = render::images::etcd_tag(upgrading.spec);
-    let to = numbers(tag)?;
-    let pinned = tag != upgrading.spec.release.etcd;
-    let pin = "it's `etcd.local.imageTag` under [override.cluster] in the inventory";
-    let last = upgrading.last.kubernetes();
-    if last.minor() >= 36 && numbers(render::images::etcd_tag(&upgrading.last))? < (3, 6, 0) {
+    let (last, tag) = (upgrading.last.kubernetes(), render::images::etcd_tag(&upgrading.last));
+    if last.minor() >= 36 && EtcdVersion::of(tag)?.minor < (3, 6) {
         return refuse(
             format!("Kubernetes {last} doesn't work with etcd {tag}"),
-            format!("remove or raise that version: {pin}"),
+            format!("remove or raise that version: {PIN}"),
         );
     }
     // `way` refuses to skip minor versions, and the ones in between bring a newer etcd.
     if versions.would_skip(upgrading.target()) {
         return None;
     }
-    // The oldest etcd from which an upgrade to this minor version is safe.
-    let least = match (to.0, to.1) {
-        (3, 6) => (3, 5, 26),
-        (3, 7) => (3, 6, 11),
-        _ => return None,
-    };
-    let running = upgrading.nodes.iter().filter_map(|(name, known)| {
-        let version = &known.seen.facts.kubernetes.etcd.as_ref()?.version;
-        Some((numbers(version)?, name, version))
-    });
-    let (_, name, version) = running.min().filter(|(oldest, ..)| *oldest < least)?;
-    let (major, minor, patch) = least;
-    refuse(
-        format!(
-            "{name} runs etcd {version}, but an upgrade to {tag} is only safe from {major}.{minor}.{patch} or newer"
-        ),
-        match pinned {
-            true => format!("upgrade etcd to the newest {major}.{minor} first: {pin}"),
-            false => format!(
-                "upgrade etcd first: set `etcd.local.imageTag` under [override.cluster] to a newer {major}.{minor}, such as \
-                 \"{}\", run `kbootstrap up`, and remove it again",
-                Release::newest(upgrading.target().minor() - 1).map_or("", |release| release.etcd)
-            ),
-        },
-    )
+    Oldest::of(upgrading.nodes.iter().map(|(name, known)| (name, &known.seen.facts)))?.too_old(upgrading.spec)
 }
 
-/// The first three numbers of a version or image tag.
+/// The first three numbers of a tag of CoreDNS.
 fn numbers(version: &str) -> Option<(u32, u32, u32)> {
     let mut parts = version.trim_start_matches('v').split(['.', '-']).map(|part| part.parse().ok());
     Some((parts.next()??, parts.next()??, parts.next()??))

@@ -182,7 +182,7 @@ fn window(upgrading: &Upgrading, context: &Context<'_>, stage: &Stage, inside: V
     }
     items.extend(inside);
     if has_service && !stage.is_done() {
-        // After the playbook's steps, which install the version of etcd that the member restarts with.
+        // After the playbook's steps, which give the member its new version.
         let ops = vec![etcd::certificate::renew(context, true)];
         items.push(runs("upgrade.etcd-certificate", "its etcd member has a new certificate", ops));
     }

@@ -1,6 +1,9 @@
 use super::*;
 use crate::{
-    model::state::{facts::EtcdMember, observe::UnitSeen},
+    model::{
+        kubernetes::release::Release,
+        state::{facts::EtcdMember, observe::UnitSeen},
+    },
     step::testing::{World, change, in_no_time, kinds, programs, reason, script, sh_with},
 };
 
@@ -72,6 +75,41 @@ fn member_gets_a_snapshot_before_3_7() {
 }
 
 #[test]
+fn member_that_is_down_starts_with_3_6_for_its_snapshot() {
+    let mut world = service(World::live("w1"));
+    world.spec.release = "1.36".parse().unwrap();
+    let old = format!("ExecStart={}/etcd", etcd::programs(&world.spec));
+    set_running(&mut world, "w1");
+    world.seen.facts.kubernetes.etcd_state.trouble = Some(Trouble::Stopped);
+    world.spec.release = "1.37".parse().unwrap();
+    let restart = change(world.judge("w1", judge));
+    assert_eq!(kinds(&restart), ["etcd.restart", "etcd.log-snapshot", "etcd.install", "etcd.restart"]);
+    assert!(script(&restart, 0).contains(&old) && !script(&restart, 3).contains(&old));
+}
+
+/// The verdict for a member that has to restart, if the cluster runs this version.
+fn restart_from(running: &str, wanted: &str) -> Verdict {
+    let mut world = service(World::live("w1"));
+    set_running(&mut world, "w1");
+    world.seen.units.get_mut(EtcdLayout::UNIT).unwrap().active = "failed".into();
+    world.etcd_mut().version = running.into();
+    world.spec.overrides.cluster.insert("etcd".into(), serde_json::json!({"local": {"imageTag": wanted}}));
+    world.judge("w1", judge)
+}
+
+#[test]
+fn version_changes_only_by_the_rules_of_etcd() {
+    assert!(reason(restart_from("3.6.5", "3.5.34-0")).contains("doesn't start with the data of a newer minor version"));
+    assert!(reason(restart_from("3.5.24", "3.6.5-0")).contains("only safe from 3.5.26"));
+    assert!(reason(restart_from("3.5.34", "3.7.0-0")).contains("only safe from 3.6.11"));
+    for (running, wanted) in [("3.5.34", "3.5.24-0"), ("3.5.34", "3.6.5-0"), ("3.6.4", "3.6.5-0"), ("3.6.5", "own")] {
+        assert!(restart_from(running, wanted).is_change(), "{running} to {wanted}");
+    }
+    let tags: Vec<&str> = (30..).map_while(Release::newest).map(|release| release.etcd).collect();
+    assert!(tags.len() > 7 && tags.windows(2).all(|pair| restart_from(pair[0], pair[1]).is_change()), "{tags:?}");
+}
+
+#[test]
 fn crash_loop_does_not_count_as_running() {
     let mut world = service(World::live("w1"));
     set_running(&mut world, "w1");
@@ -135,6 +173,10 @@ fn layout_of_a_running_cluster_cannot_change() {
 /// Restarts a single member, which had this unit, with the flag `--quota-backend-bytes=QUOTA`. etcd crashes with `8Gi`. Returns
 /// the error, and the unit that it has in the end.
 fn restart_with(quota: &str, old: impl FnOnce(String) -> String) -> (Option<String>, String) {
+    restart_by(|context| change(judge(context)).ops.remove(1), quota, old)
+}
+
+fn restart_by(op: fn(&Context<'_>) -> Op, quota: &str, old: impl FnOnce(String) -> String) -> (Option<String>, String) {
     let mut world = service(World::live("w1"));
     set_running(&mut world, "w1");
     let folder = tempfile::tempdir().unwrap();
@@ -143,8 +185,8 @@ fn restart_with(quota: &str, old: impl FnOnce(String) -> String) -> (Option<Stri
     std::fs::write(&file, old(world.seen.text(etcd::UNIT_PATH).unwrap().to_string())).unwrap();
     let flag = serde_json::json!({"etcd": {"local": {"extraArgs": {"quota-backend-bytes": quota}}}});
     world.spec.overrides.cluster = flag.as_object().unwrap().clone();
-    let restart = change(world.judge("w1", judge));
-    let script = script(&restart, 1).replace("/etc/systemd/system", at).replace("/var/lib/kbootstrap", at);
+    let restart = change(world.judge("w1", |context| op::change(Vec::new(), vec![op(context)])));
+    let script = script(&restart, 0).replace("/etc/systemd/system", at).replace("/var/lib/kbootstrap", at);
     let systemctl = format!(
         "case $1 in stop) touch {at}/down ;; start) grep -q 8Gi {} || rm {at}/down ;; show) echo 3 ;; esac",
         file.display()
@@ -167,4 +209,14 @@ fn member_that_does_not_come_back_gets_its_last_good_unit() {
     assert!(!unit.contains("quota-backend-bytes"), "{unit}");
     let (error, unit) = restart_with("8Gi", |old| old.replace("/etcd/3.5.", "/etcd/3.4."));
     assert!(error.is_some() && unit.contains("8Gi"), "never back to another minor version");
+}
+
+#[test]
+fn restart_for_certificates_keeps_the_unit() {
+    let mut before = String::new();
+    let (error, unit) = restart_by(certificate::reread, "8000000000", |old| {
+        before = old.replace("/etcd/3.5.", "/etcd/3.4.");
+        before.clone()
+    });
+    assert_eq!((error, unit), (None, before));
 }

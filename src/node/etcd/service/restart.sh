@@ -13,6 +13,11 @@ kb_restart() {
 }
 kb_minor() { sed -n 's|^ExecStart=.*/etcd/\([0-9]*\.[0-9]*\).*|\1|p' "$1"; }
 
+# Without a wanted unit, it keeps its own.
+if [ -z "$kb_unit" ]; then
+  kb_unit=$(cat "$kb_service_file" && echo .)
+  kb_unit=${kb_unit%.}
+fi
 kb_etcd_guard
 if [ "$kb_voters" != 0 ] && ! printf %s "$kb_unit" | cmp -s - "$kb_service_file"; then
   kb_write "$kb_good" 600 root:root cat "$kb_service_file"

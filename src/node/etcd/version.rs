@@ -16,8 +16,8 @@ pub const PIN: &str = "it's `etcd.local.imageTag` under [override.cluster] in th
 
 /// The member with the oldest version. etcd's data has its format.
 pub struct Oldest<'a> {
-    version: EtcdVersion,
-    node: &'a NodeName,
+    pub version: EtcdVersion,
+    pub node: &'a NodeName,
 }
 
 impl<'a> Oldest<'a> {
@@ -38,7 +38,7 @@ impl<'a> Oldest<'a> {
                 true => format!(
                     "upgrade etcd first: set `etcd.local.imageTag` under [override.cluster] to a newer {major}.{minor}, such \
                      as \"{}\", run `kbootstrap up`, and remove it again",
-                    Release::newest(spec.kubernetes().minor() - 1).map_or("", |release| release.etcd)
+                    newest_tag(least.minor).unwrap_or_default()
                 ),
             },
         ))
@@ -53,6 +53,12 @@ impl<'a> Oldest<'a> {
             )
         })
     }
+}
+
+fn newest_tag(minor: (u32, u32)) -> Option<&'static str> {
+    let mut tags =
+        (0..=Release::latest().kubernetes.minor()).rev().filter_map(Release::newest).map(|release| release.etcd);
+    tags.find(|tag| EtcdVersion::of(tag).is_some_and(|version| version.minor == minor))
 }
 
 /// The version of a node's member, if that answers.

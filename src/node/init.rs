@@ -69,7 +69,8 @@ fn init_op(context: &Context<'_>) -> Op {
         (EtcdLayout::Service, true) => etcd::client::before_kubeadm(context),
         (EtcdLayout::Service, false) => {
             let refuse = shell::file(include_str!("init/refuse_cluster.sh"), &[]);
-            [etcd::client::before_kubeadm(context), asking(etcd), refuse].join("\n")
+            let before = [etcd::client::before_kubeadm(context), asking(etcd), refuse];
+            before.into_iter().chain(etcd::old_entries::skip_at_founding(context)).collect::<Vec<_>>().join("\n")
         }
     };
     let after = if restoring { restore::after_init(context) } else { String::new() };
@@ -169,6 +170,16 @@ mod tests {
         let mut unknown = World::bare();
         unknown.cluster = Cluster::Unknown { reason: "cp3: no route".into() };
         assert!(reason(verdict(&unknown, "cp1")).contains("cp3: no route"));
+    }
+
+    #[test]
+    fn new_service_with_etcd_3_6_takes_a_snapshot_first() {
+        let mut world = World::bare();
+        world.spec.etcd = EtcdLayout::Service;
+        for (release, takes) in [("1.33", false), ("1.34", true), ("1.36", true), ("1.37", false)] {
+            world.spec.release = release.parse().unwrap();
+            assert_eq!(script(&change(verdict(&world, "cp1")), 0).contains("kb_has_snapshot"), takes, "{release}");
+        }
     }
 
     #[test]

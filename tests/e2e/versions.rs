@@ -24,7 +24,12 @@ fn up_works_with_every_version() {
     // Other tests begin with the oldest and the newest one.
     for version in &ALL[1..ALL.len() - 1] {
         up_works(version, Shape::of(1, 1));
-        up_works(version, Shape::of(2, 1));
+        let lab = up_works(version, Shape::of(2, 1));
+        // etcd 3.6 forces a wrong snapshot if it replays an older cluster version.
+        for node in ["cp1", "cp2", "w1"] {
+            let restart = "sudo systemctl restart kbootstrap-etcd && sudo journalctl -o cat -u kbootstrap-etcd";
+            assert!(!lab.ssh(node, restart).success().contains("forcing snapshot"), "{version}, {node}");
+        }
     }
 }
 

@@ -4,7 +4,7 @@
 use super::{
     certificate, conversion, guard, membership, old_entries,
     service::{RESTART_S, end, restart_text, unit, variables},
-    version::Oldest,
+    version::{self, Oldest},
 };
 use crate::{
     model::{
@@ -143,28 +143,28 @@ fn in_the_cluster(context: &Context<'_>) -> Verdict {
 fn restarts(context: &Context<'_>) -> Verdict {
     let (spec, name) = (context.spec, &context.node.name);
     let is_believed = |other: &NodeName| other == name || spec.node(other).is_some_and(NodeSpec::is_control_plane);
+    let found = context.seen.text(etcd::UNIT_PATH);
+    let tag = found.as_deref().and_then(etcd::tag_of);
+    let own = version::running(&context.seen.facts).or_else(|| EtcdVersion::of(tag?));
     let oldest = Oldest::of(context.facts.iter().filter(|(other, _)| is_believed(other)));
-    if let Some(refusal) = oldest.and_then(|oldest| oldest.too_old(spec).or_else(|| oldest.too_new(spec))) {
+    // A member that is down can go back to the version of the others, but can't skip one.
+    let refusal = oldest.and_then(|oldest| oldest.too_old(spec).or_else(|| oldest.too_new(spec)));
+    if let Some(refusal) = refusal.or_else(|| Oldest { version: own?, node: name }.too_old(spec)) {
         return Verdict::Refused(refusal);
     }
-    let wanted = etcd::unit(spec, context.node);
-    let mut diff = context.seen.text(etcd::UNIT_PATH).map(|found| diff::lines(&found, &wanted)).unwrap_or_default();
-    diff.push(format!("~ {}: restart", EtcdLayout::UNIT));
-    let mut ops = snapshot(context).unwrap_or_default();
-    ops.extend([install(context), restart(context, &wanted)]);
-    ops.extend(super::maintenance::make_room(context));
-    Verdict::Change(Change { diff, ops, disrupts: Some(format!("the etcd member on {name} restarts")) })
-}
-
-/// The snapshot before etcd 3.7. A member that is down starts with its old version for that.
-fn snapshot(context: &Context<'_>) -> Option<Vec<Op>> {
-    if context.seen.facts.kubernetes.etcd.is_some() {
-        return old_entries::skip(context).map(|skip| vec![skip]);
+    let mut ops = vec![install(context)];
+    if let Some(skip) = own.and_then(|own| old_entries::skip_from(context, own)) {
+        // A member that is down needs its old version for that.
+        let is_down = context.seen.facts.kubernetes.etcd.is_none();
+        ops.extend(tag.filter(|_| is_down).map(|tag| restart(context, &etcd::unit_with(spec, context.node, tag))));
+        ops.push(skip);
     }
-    let found = context.seen.text(etcd::UNIT_PATH)?;
-    let tag = etcd::tag_of(&found)?;
-    let skip = old_entries::skip_from(context, EtcdVersion::of(tag)?)?;
-    Some(vec![restart(context, &etcd::unit_with(context.spec, context.node, tag)), skip])
+    let wanted = etcd::unit(spec, context.node);
+    ops.push(restart(context, &wanted));
+    ops.extend(super::maintenance::make_room(context));
+    let mut diff = found.map(|found| diff::lines(&found, &wanted)).unwrap_or_default();
+    diff.push(format!("~ {}: restart", EtcdLayout::UNIT));
+    Verdict::Change(Change { diff, ops, disrupts: Some(format!("the etcd member on {name} restarts")) })
 }
 
 fn nobody_tells() -> Verdict {

@@ -1,7 +1,10 @@
-//! Keeps etcd 3.7 from reading what etcd 3.5 wrote into a member's log.
+//! Keeps etcd from replaying log entries from the time of an older minor version.
 //!
-//! A member replays its log from its newest snapshot. Each start of a member with 3.5 adds an entry in the format of API v2, and
-//! 3.7 panics on those, at every start. They are still there if the cluster had 3.6 only for a short time.
+//! At each start, a member replays its log from its newest snapshot. In a young or quiet cluster, two kinds of entries break it:
+//!
+//! - 3.6 takes the entry that once set an older cluster version for a downgrade, and saves a snapshot in the middle of the
+//!   replay, with today's members. At the next start it rejects all later changes of members, so it counts the wrong voters.
+//! - Each start with 3.5 adds an entry in the format of API v2, and 3.7 panics on those.
 
 use super::version;
 use crate::{
@@ -17,27 +20,41 @@ use crate::{
 /// Enough for 10,000 writes on a slow disk.
 const SNAPSHOT_S: u32 = 600;
 
-/// Puts a snapshot behind those entries, if this node's running member is about to go from 3.6 to 3.7.
+/// Puts a snapshot behind those entries, if this node's running member is about to get a newer minor version.
 pub fn skip(context: &Context<'_>) -> Option<Op> {
     skip_from(context, version::running(&context.seen.facts)?)
 }
 
 /// The same for a member that will run this version by then.
 pub(super) fn skip_from(context: &Context<'_>, from: EtcdVersion) -> Option<Op> {
-    let is_due = from.minor == (3, 6) && EtcdVersion::of(etcd_tag(context.spec))?.minor == (3, 7);
-    is_due.then(|| {
-        // The user's flags can move the data.
-        let flags = flags(context.spec, context.node, Component::Etcd);
-        let data = flags.get("data-dir").map_or(context.spec.etcd.data_folder(), String::as_str);
-        let script = EtcdLayout::credentials() + "\n" + &script(data, SNAPSHOT_S);
-        op::node("etcd.log-snapshot", "let etcd take a snapshot of its log, if 3.7 needs one", script, SNAPSHOT_S + 60)
+    (from.minor < EtcdVersion::of(etcd_tag(context.spec))?.minor).then(|| {
+        let script = snapshot(context, &format!("{}[.]{}[.]", from.minor.0, from.minor.1));
+        let what = "let etcd take a snapshot of its log, if its next version needs one";
+        op::node("etcd.log-snapshot", what, script, SNAPSHOT_S + 60)
     })
 }
 
-fn script(data: &str, seconds: u32) -> String {
+/// Shell code for a new cluster of several members. If one of them started late, its first cluster version was 3.0.
+pub fn skip_at_founding(context: &Context<'_>) -> Option<String> {
+    (EtcdVersion::of(etcd_tag(context.spec))?.minor == (3, 6)).then(|| snapshot(context, ""))
+}
+
+fn snapshot(context: &Context<'_>, version: &str) -> String {
+    // The user's flags can move the data.
+    let flags = flags(context.spec, context.node, Component::Etcd);
+    let data = flags.get("data-dir").map_or(context.spec.etcd.data_folder(), String::as_str);
+    EtcdLayout::credentials() + "\n" + &script(data, version, SNAPSHOT_S)
+}
+
+fn script(data: &str, version: &str, seconds: u32) -> String {
     shell::file(
         include_str!("old_entries/skip.sh"),
-        &[("kb_data", &data), ("kb_member", &EtcdLayout::local_url()), ("kb_seconds", &seconds)],
+        &[
+            ("kb_data", &data),
+            ("kb_version", &version),
+            ("kb_member", &EtcdLayout::local_url()),
+            ("kb_seconds", &seconds),
+        ],
     )
 }
 
@@ -64,7 +81,7 @@ mod tests {
         for (index, version) in versions.iter().enumerate() {
             fs::write(snap.join(format!("{index}.snap")), snapshot(version)).unwrap();
         }
-        let script = format!("kb_etcd_ca= kb_etcd_crt= kb_etcd_key=\n{}", script(data, seconds));
+        let script = format!("kb_etcd_ca= kb_etcd_crt= kb_etcd_key=\n{}", script(data, "3[.]6[.]", seconds));
         sh_with(&script, &[("PATH", &path), ("DATA", data)])?;
         Ok(fs::read_to_string(snap.join("rounds")).unwrap().len())
     }

@@ -257,10 +257,15 @@ fn certificates_of_the_etcd_service_are_renewed_in_the_turn_of_their_node() {
 }
 
 #[test]
-fn static_pod_of_etcd_gets_a_snapshot_before_3_7() {
-    for (running, is_needed) in [("3.6.16", true), ("3.7.0", false)] {
-        let mut world = World::new("1.37.3");
-        world.pods("cp1", "1.36.8");
+fn static_pod_of_etcd_gets_a_snapshot_before_another_minor_version() {
+    for (from, to, running, is_needed) in [
+        ("1.33.13", "1.34.13", "3.5.34", true),
+        ("1.34.13", "1.35.12", "3.6.5", false),
+        ("1.36.8", "1.37.3", "3.6.16", true),
+        ("1.36.8", "1.37.3", "3.7.0", false),
+    ] {
+        let mut world = World::new(to);
+        world.pods("cp1", from);
         let image = format!("registry.k8s.io/etcd:{running}-0");
         world.live.static_pods.insert((name("cp1"), "etcd".to_owned()), pod(&image));
         world.seen("cp1").facts.kubernetes.etcd.as_mut().unwrap().version = running.into();

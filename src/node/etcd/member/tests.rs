@@ -62,15 +62,18 @@ fn only_changed_members_restart() {
 }
 
 #[test]
-fn member_gets_a_snapshot_before_3_7() {
+fn member_gets_a_snapshot_before_another_minor_version() {
     let mut world = service(World::live("w1"));
     set_running(&mut world, "w1");
     world.seen.facts.kubernetes.etcd = Some(world.etcd_mut().clone());
-    for (from, to, is_needed) in [("3.6.16", "1.37", true), ("3.6.6", "1.36", false), ("3.7.0", "1.37", false)] {
+    for (from, to, is_needed) in
+        [("3.5.34", "1.34", true), ("3.6.16", "1.37", true), ("3.6.6", "1.36", false), ("3.7.0", "1.37", false)]
+    {
         world.seen.facts.kubernetes.etcd.as_mut().unwrap().version = from.into();
         world.spec.release = to.parse().unwrap();
         let restart = change(world.judge("w1", judge));
-        assert_eq!(kinds(&restart), ["etcd.log-snapshot", "etcd.install", "etcd.restart"][usize::from(!is_needed)..]);
+        let before = ["etcd.install", "etcd.log-snapshot"];
+        assert_eq!(kinds(&restart), [&before[..=usize::from(is_needed)], &["etcd.restart"]].concat());
     }
 }
 
@@ -83,8 +86,10 @@ fn member_that_is_down_starts_with_3_6_for_its_snapshot() {
     world.seen.facts.kubernetes.etcd_state.trouble = Some(Trouble::Stopped);
     world.spec.release = "1.37".parse().unwrap();
     let restart = change(world.judge("w1", judge));
-    assert_eq!(kinds(&restart), ["etcd.restart", "etcd.log-snapshot", "etcd.install", "etcd.restart"]);
-    assert!(script(&restart, 0).contains(&old) && !script(&restart, 3).contains(&old));
+    assert_eq!(kinds(&restart), ["etcd.install", "etcd.restart", "etcd.log-snapshot", "etcd.restart"]);
+    assert!(script(&restart, 1).contains(&old) && !script(&restart, 3).contains(&old));
+    world.file(etcd::UNIT_PATH, &old.replace("/3.6.", "/3.5."));
+    assert!(reason(world.judge("w1", judge)).starts_with("w1 runs etcd 3.5."), "it can't skip 3.6");
 }
 
 /// The verdict for a member that has to restart, if the cluster runs this version.
@@ -93,6 +98,7 @@ fn restart_from(running: &str, wanted: &str) -> Verdict {
     set_running(&mut world, "w1");
     world.seen.units.get_mut(EtcdLayout::UNIT).unwrap().active = "failed".into();
     world.etcd_mut().version = running.into();
+    world.seen.facts.kubernetes.etcd = Some(world.etcd_mut().clone());
     world.spec.overrides.cluster.insert("etcd".into(), serde_json::json!({"local": {"imageTag": wanted}}));
     world.judge("w1", judge)
 }

@@ -5,7 +5,7 @@ use crate::{
         platform::component::MONITORING,
         run::{
             op::{ClusterOp, NodeTaint},
-            plan::Verdict,
+            plan::{Change, Verdict},
         },
     },
     render::taints,
@@ -19,7 +19,24 @@ const WITNESS: &str = "kbootstrap/etcd-witness";
 /// kubeadm sets this label on control planes. Load balancers, such as MetalLB, don't use nodes that have it.
 const UNBALANCED: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
 
+/// Also uncordons a node that an interrupted drain has left.
 pub fn judge(context: &Context<'_>) -> Verdict {
+    let verdict = judge_keeping_cordon(context);
+    if !context.live_node().is_some_and(|live| live.cordoned) {
+        return verdict;
+    }
+    let mut change = match verdict {
+        Verdict::Change(change) => change,
+        _ => Change::default(),
+    };
+    let node = context.node.name.clone();
+    change.diff.push(REOPENED.to_owned());
+    change.ops.push(op::cluster("node.uncordon", format!("uncordon node {node}"), ClusterOp::Uncordon { node }, 60));
+    Verdict::Change(change)
+}
+
+/// For a node's turn in an upgrade, which ends with its own uncordon.
+pub fn judge_keeping_cordon(context: &Context<'_>) -> Verdict {
     let labels = wanted_labels(context);
     let taints = taints::of(context.spec, context.node);
     let short = |taint: &NodeTaint| format!("{}:{}", taint.key, taint.effect);
@@ -71,18 +88,9 @@ pub fn judge(context: &Context<'_>) -> Verdict {
         diff.push(format!("- {UNBALANCED}"));
         gone.push(UNBALANCED.to_owned());
     }
-    // Left by an interrupted drain.
-    let opened = context.live_node().is_some_and(|live| live.cordoned).then(|| {
-        let node = context.node.name.clone();
-        op::cluster("node.uncordon", format!("uncordon node {node}"), ClusterOp::Uncordon { node }, 60)
-    });
     if diff.is_empty() {
-        return match opened {
-            Some(opened) => op::change(vec![REOPENED.to_owned()], vec![opened]),
-            None => Verdict::Satisfied,
-        };
+        return Verdict::Satisfied;
     }
-    diff.extend(opened.iter().map(|_| REOPENED.to_owned()));
     let labels = labels
         .into_iter()
         .map(|(key, value)| (key, Some(value)))
@@ -91,7 +99,7 @@ pub fn judge(context: &Context<'_>) -> Verdict {
     let node = context.node.name.clone();
     let what = format!("label and taint node {node}");
     let patch = op::cluster("node.patch", what, ClusterOp::PatchNode { node, labels, taints: Some(taints) }, 60);
-    op::change(diff, [patch].into_iter().chain(opened).collect())
+    op::change(diff, vec![patch])
 }
 
 fn wanted_labels(context: &Context<'_>) -> Vec<(String, String)> {

@@ -15,7 +15,7 @@ mod kubeadm;
 mod kubelet;
 pub mod kubelet_certificate;
 pub mod kubelet_files;
-mod labels;
+pub mod labels;
 pub mod leave;
 pub mod metrics;
 mod mirrors;

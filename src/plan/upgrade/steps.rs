@@ -14,7 +14,7 @@ use crate::{
         value::name::NodeName,
     },
     node::{
-        etcd, kubelet_certificate, strays,
+        etcd, kubelet_certificate, labels, strays,
         upgrade::{self, Etcd, Stage, Verb},
     },
     plan::{
@@ -49,6 +49,7 @@ pub fn parts(upgrading: &Upgrading, steps: &[Step], context: &Context<'_>, stage
                     Etcd::Changes | Etcd::Elsewhere => Verdict::Satisfied,
                 };
             }
+            StepKind::Action(Action::NodeLabels) => item.verdict = labels::judge_keeping_cordon(context),
             StepKind::Action(Action::Encryption) if item.verdict.is_change() => {
                 item.verdict = op::refused(
                     "the encryption keys for Secrets must change too, which isn't possible during an upgrade",

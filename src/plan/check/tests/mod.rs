@@ -38,6 +38,9 @@ pub fn all_pass(seeds: u64, mut plan: impl FnMut(&mut StdRng) -> Plan) -> usize 
         for op in plan.items().flat_map(|(_, item)| item.verdict.ops()).filter(|op| STOPPING.contains(&op.kind)) {
             assert!(matches!(op.impact, Impact::StopsMember | Impact::Excused(_)), "seed {seed}: {}", op.kind);
         }
+        for chain in &plan.chains {
+            assert_eq!(after_uncordon(chain).map(|item| Place::of(chain, item)), None, "seed {seed}");
+        }
         if let Some((_, _, refusal)) = plan.refusals().next() {
             refusals.insert(refusal.reason.clone());
         } else if plan.has_changes() {
@@ -49,6 +52,15 @@ pub fn all_pass(seeds: u64, mut plan: impl FnMut(&mut StdRng) -> Plan) -> usize 
     println!("{able} of {seeds} plans can run, {several} stop several members");
     assert!(able * 5 >= seeds, "most plans are empty or refused: {refusals:#?}");
     several
+}
+
+/// The first change that follows a node's uncordon in the same turn. Only the cordon keeps pods away from such a change, and
+/// tells the next run that the turn isn't over.
+fn after_uncordon(chain: &Chain) -> Option<&Item> {
+    let uncordons = |item: &Item| item.verdict.ops().iter().any(|op| op.kind == "node.uncordon");
+    let mut rest = chain.items.iter().skip_while(|item| !uncordons(item));
+    let turn = rest.next()?.turn.as_ref()?;
+    rest.find(|item| item.turn.as_ref() == Some(turn) && item.verdict.is_change())
 }
 
 fn change(impact: Impact) -> Item {

@@ -89,7 +89,7 @@ pub(super) fn item(step: &Step, verdict: Verdict) -> Item {
 /// Judges a node's steps. A probe stays in the plan only if a later step needs what it checks, and a repository without
 /// a valid key blocks only the installation of packages.
 pub(super) fn node_items(steps: &[Step], context: &Context) -> Vec<Item> {
-    let steps = firewall::with_unlisted(steps, context);
+    let steps = firewall::as_observed(steps, context);
     let judged: Vec<&Step> = steps.iter().filter(|step| step.only.fits(&context.seen.facts.os)).collect();
     let mut items: Vec<Item> = judged.iter().map(|step| item(step, node::judge(step, context))).collect();
     let changes = |wanted: fn(&StepKind) -> bool| {

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use super::{
     build::{Input, build, cluster_items},
-    checked, item,
+    checked, firewall, item,
 };
 use crate::{
     model::{
@@ -60,9 +60,10 @@ pub struct Leaving<'a> {
 }
 
 /// The steps of a remaining node that a removal can change: the local proxy, keepalived's peers, taints (without any worker, control planes
-/// run its pods), etcd's witness, and the names in backups.
+/// run its pods), etcd's witness and its ports, and the names in backups.
 pub fn staying_steps(mut steps: Vec<Step>) -> Vec<Step> {
     steps.retain(|step| match &step.kind {
+        _ if firewall::opens(step) => true,
         StepKind::File(file) => file.path == endpoint::CONFIG_PATH,
         StepKind::Service(service) => service.unit == endpoint::UNIT,
         StepKind::Action(action) => {
@@ -71,7 +72,7 @@ pub fn staying_steps(mut steps: Vec<Step>) -> Vec<Step> {
         _ => false,
     });
     // The steps that write the proxy's other files are gone, so these stay as they are.
-    for step in &mut steps {
+    for step in steps.iter_mut().filter(|step| !firewall::opens(step)) {
         let StepKind::Service(service) = &mut step.kind else { continue };
         service
             .watches

@@ -43,7 +43,19 @@ impl fmt::Display for Opening {
 /// The TCP ports of `to` that `from` connects to, with commas between them. Control planes always connect to kubelets, and
 /// metrics-server does so from any node.
 pub fn tcp_ports(spec: &ClusterSpec, from: &NodeSpec, to: &NodeSpec, for_metrics: bool) -> String {
-    let members = spec.is_member(from) && spec.is_member(to);
+    ports_between(spec, from, to, for_metrics, Witness::Known)
+}
+
+/// Which workers need etcd's ports.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Witness {
+    Known,
+    /// `node` commands and `etcd convert` give that role to a worker, and the ports must be open by then.
+    AnyWorker,
+}
+
+fn ports_between(spec: &ClusterSpec, from: &NodeSpec, to: &NodeSpec, for_metrics: bool, witness: Witness) -> String {
+    let members = witness == Witness::AnyWorker || spec.is_member(from) && spec.is_member(to);
     let ports = [
         (EtcdLayout::CLIENT_PORT, members),
         (EtcdLayout::PEER_PORT, members),
@@ -67,6 +79,15 @@ pub fn openings<'a>(
     node: &NodeSpec,
     others: impl IntoIterator<Item = &'a NodeSpec>,
 ) -> Vec<Opening> {
+    openings_for(spec, node, others, Witness::Known)
+}
+
+fn openings_for<'a>(
+    spec: &ClusterSpec,
+    node: &NodeSpec,
+    others: impl IntoIterator<Item = &'a NodeSpec>,
+    witness: Witness,
+) -> Vec<Opening> {
     let opening = |from: &dyn fmt::Display, protocol, ports: &str| Opening {
         from: from.to_string(),
         protocol,
@@ -77,7 +98,7 @@ pub fn openings<'a>(
     // Not among the `tcp_ports`, which are tested: these may be open only for UDP.
     let of_network = spec.network.ports.iter().map(u16::to_string).collect::<Vec<_>>().join(",");
     for other in others.into_iter().filter(|other| other.name != node.name) {
-        let tcp = tcp_ports(spec, other, node, true);
+        let tcp = ports_between(spec, other, node, true, witness);
         for ip in other.node_ips.iter() {
             all.extend([opening(ip, "tcp", &tcp), opening(ip, "udp", &udp)]);
             all.extend([opening(ip, "tcp", &of_network), opening(ip, "udp", &of_network)]);
@@ -127,7 +148,10 @@ pub fn opens_for(script: &str, ip: &IpAddr) -> bool {
 /// The script of one node. `unlisted` are nodes of the cluster that the inventory lacks.
 pub fn script(spec: &ClusterSpec, node: &NodeSpec, unlisted: &[NodeSpec]) -> String {
     let others = spec.nodes.iter().chain(unlisted);
-    let mut openings: Vec<String> = openings(spec, node, others).iter().map(ToString::to_string).collect();
+    let control_planes = others.clone().filter(|node| node.is_control_plane()).count();
+    let may_need_one = spec.etcd == EtcdLayout::Service || control_planes.is_multiple_of(2);
+    let witness = if may_need_one { Witness::AnyWorker } else { Witness::Known };
+    let mut openings: Vec<String> = openings_for(spec, node, others, witness).iter().map(ToString::to_string).collect();
     if let Some(ip) = spec.endpoint.virtual_ip.filter(|_| node.is_control_plane()) {
         openings.extend(virtual_ip::peers(spec, node, ip).map(|peer| format!("{peer} {VRRP} all")));
     }

@@ -23,7 +23,7 @@ use super::{
     away::{Away, CHECKS, settle},
     basis::{Basis, control_planes},
     build::Input,
-    checked, item, items_of, layout, runs,
+    checked, firewall, item, items_of, layout, runs,
     turn::Turns,
 };
 use crate::{
@@ -207,6 +207,7 @@ impl Conversion<'_> {
         if stage == Stage::Service {
             items.push(item(TAKEOVER.0, TAKEOVER.1, Verdict::Satisfied));
             items.extend(self.schedule(&context));
+            items.extend(self.firewall(&context));
             return items;
         }
         items.push(runs(INSTALL, "the service is installed", etcd::takeover::install(&context)));
@@ -225,6 +226,7 @@ impl Conversion<'_> {
         let well = settle(self.spec, &node.name, CHECKS, HealthSource::Kubelet);
         items.push(runs("convert.healthy", "this control plane is healthy", vec![well]));
         items.push(around.back());
+        items.extend(self.firewall(&context));
         items
     }
 
@@ -232,6 +234,13 @@ impl Conversion<'_> {
     fn schedule(&self, context: &Context<'_>) -> Option<Item> {
         let step = self.step(context.node, Action::BackupSchedule)?;
         Some(super::build::item(step, node::judge(step, context)))
+    }
+
+    /// Opens a managed firewall for the witness.
+    fn firewall(&self, context: &Context<'_>) -> Vec<Item> {
+        let steps = self.input.steps.get(&context.node.name).into_iter().flatten();
+        let steps = steps.filter(|step| self.end.witness.is_some() && firewall::opens(step));
+        super::build::node_items(&steps.cloned().collect::<Vec<_>>(), context)
     }
 
     fn witness_items(&self, node: &NodeSpec) -> Vec<Item> {
@@ -244,7 +253,11 @@ impl Conversion<'_> {
                 // Prometheus finds the member by a label.
                 let labels = self.step(node, Action::NodeLabels).filter(|_| self.end.has_component(MONITORING));
                 let judged = |step| super::build::item(step, node::judge(step, &context));
-                return [step].into_iter().chain(labels).map(judged).collect();
+                return self
+                    .firewall(&context)
+                    .into_iter()
+                    .chain([step].into_iter().chain(labels).map(judged))
+                    .collect();
             }
             Some(Observation::Unknown { error, .. }) => op::refused(
                 format!("the state of {} is unknown, which should become etcd's witness: {error}", node.name),

@@ -116,7 +116,10 @@ impl World {
         let steps = self.spec.nodes.iter().map(|node| {
             let mut steps = expand::node_steps(&playbook, &self.spec, node);
             let wanted = [Action::EtcdMember, Action::StaticPods, Action::BackupSchedule];
-            steps.retain(|step| matches!(&step.kind, StepKind::Action(action) if wanted.contains(action)));
+            steps.retain(|step| {
+                matches!(&step.kind, StepKind::Action(action) if wanted.contains(action))
+                    || step.id.as_str().starts_with("firewall.")
+            });
             (node.name.clone(), steps)
         });
         let spec = layout::settled(&self.spec, &self.cluster, &self.observations);
@@ -271,8 +274,7 @@ fn single_control_plane_is_converted_without_diversion() {
     assert_eq!(changes(&plan, "cp1"), steps);
 }
 
-#[test]
-fn two_control_planes_get_a_witness_at_the_end() {
+fn two_control_planes() -> World {
     let mut world = World::new();
     world.spec.nodes.retain(|node| node.name.as_str() != "cp3");
     world.observations.remove(&name("cp3"));
@@ -280,6 +282,27 @@ fn two_control_planes_get_a_witness_at_the_end() {
     for node in ["cp1", "cp2"] {
         world.seen(node).facts.kubernetes.etcd.as_mut().unwrap().members.truncate(2);
     }
+    world
+}
+
+#[test]
+fn managed_firewall_is_opened_before_the_witness_joins() {
+    let mut world = two_control_planes();
+    world.spec.firewall.manage = true;
+    for node in ["cp1", "cp2", "w1"] {
+        let paths = [crate::render::firewall::SCRIPT_PATH, crate::render::firewall::UNIT_PATH];
+        world.seen(node).files.extend(paths.map(|path| (path.into(), text_file("outdated"))));
+    }
+    let plan = world.plan();
+    assert_eq!(changes(&plan, "w1"), ["firewall.script", "firewall.unit", "firewall.service", "kubernetes.etcd"]);
+    let script = chain(&plan, "cp1").items.iter().find(|item| item.step.as_str() == "firewall.script").unwrap();
+    assert!(format!("{:?}", script.verdict).contains("10.0.0.21 tcp 2379,2380,"));
+    assert_eq!(after(&plan, "w1"), [&Gate::Turn(name("cp1"))]);
+}
+
+#[test]
+fn two_control_planes_get_a_witness_at_the_end() {
+    let mut world = two_control_planes();
     let plan = world.plan();
     assert_eq!(plan.refusals().count(), 0);
     assert_eq!(changes(&plan, "w1"), ["kubernetes.etcd"]);

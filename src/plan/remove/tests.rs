@@ -125,6 +125,22 @@ fn changes(plan: &Plan) -> Vec<String> {
 }
 
 #[test]
+fn managed_firewall_is_opened_for_a_new_witness() {
+    let mut world = World::new();
+    (world.spec.firewall.manage, world.spec.etcd) = (true, crate::model::spec::etcd::EtcdLayout::Service);
+    for node in ["cp1", "cp2", "w1"] {
+        let paths = [crate::render::firewall::SCRIPT_PATH, crate::render::firewall::UNIT_PATH];
+        world.seen(node).files.extend(paths.map(|path| (path.into(), crate::step::testing::text_file("outdated"))));
+    }
+    let plan = world.plan("cp3");
+    for node in ["cp1", "w1"] {
+        let items = plan.items().filter(|(owner, item)| **owner == Owner::Node(name(node)) && item.verdict.is_change());
+        let steps: Vec<&str> = items.map(|(_, item)| item.step.as_str()).take(3).collect();
+        assert_eq!(steps, ["firewall.script", "firewall.unit", "firewall.service"]);
+    }
+}
+
+#[test]
 fn worker_leaves_without_changing_other_nodes() {
     let plan = World::new().plan("w1");
     assert_eq!(changes(&plan), ["remove.cordon", "remove.reset", "remove.node-object", "remove.clean"]);

@@ -8,14 +8,11 @@ use crate::render::{network, static_pods::Component};
 /// Tag of the image for the pods of the health check, which test DNS and connections.
 const AGNHOST_TAG: &str = "2.47";
 
-/// The images that kubeadm and etcd need on a node, with pause first.
+/// The images that kubeadm and etcd need on a node, with pause first. Which worker is the witness isn't known yet.
 pub fn of(spec: &ClusterSpec, node: &NodeSpec) -> Vec<ImageRef> {
     let mut images = spec.release.images(&spec.image_repository, node.role);
     let (ours, theirs) = (spec.release.etcd_image(&spec.image_repository), of_component(spec, Component::Etcd));
     images.iter_mut().filter(|image| **image == ours).for_each(|image| *image = theirs.clone());
-    if spec.witness.as_ref() == Some(&node.name) {
-        images.push(theirs);
-    }
     if node.is_control_plane() && (0..5).any(|patch| etcd_tag(spec) == format!("3.6.{patch}-0")) {
         images.push(etcdutl(&spec.image_repository));
     }

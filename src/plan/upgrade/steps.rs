@@ -24,7 +24,7 @@ use crate::{
         runs,
     },
     render,
-    step::{Context, assert, op},
+    step::{Context, assert, images, op},
 };
 
 /// The steps of a node after its checks: first the preparations, then the upgrade itself.
@@ -80,6 +80,14 @@ pub fn parts(upgrading: &Upgrading, steps: &[Step], context: &Context<'_>, stage
     let packages = to_fetch(steps, context, stage);
     if !stage.is_done() || !packages.is_empty() {
         before.push(fetch(&packages));
+    }
+    if (!stage.is_done() || disturbs) && upgrading.spec.witness.as_ref() == Some(&context.node.name) {
+        let image = render::images::of_component(context.spec, render::static_pods::Component::Etcd);
+        before.push(item(
+            "upgrade.etcd-image",
+            "the image of its etcd member",
+            images::judge(&[image.to_string()], context),
+        ));
     }
     if !stage.is_done() {
         before.insert(0, probe(upgrading, context));

@@ -7,7 +7,7 @@ use crate::{
         kubernetes::drain::{Loss, NodePod, OnBlocked},
         run::{
             op::{ClusterOp, Work},
-            plan::Verdict,
+            plan::{Item, Verdict},
         },
         spec::{cluster::NodeSpec, node::Role},
         state::{
@@ -254,6 +254,23 @@ fn certificates_of_the_etcd_service_are_renewed_in_the_turn_of_their_node() {
         assert_eq!(at(of_server[0]).map(|at| steps[at + 1].as_str()), (node != "w1").then_some(of_server[1]));
     }
     assert!(changes(&plan, "w2").iter().all(|step| !step.starts_with("upgrade.etcd")));
+}
+
+#[test]
+fn witness_pulls_etcd_before_any_node_changes() {
+    let mut world = World::new("1.31.13");
+    world.spec.etcd = crate::model::spec::etcd::EtcdLayout::Service;
+    let steps = world.steps();
+    // Known only after the steps are made.
+    world.spec.witness = Some(name("w1"));
+    let cluster = Cluster::Live(Box::new(world.live.clone()));
+    let input = Input { base: world.base(&steps, &cluster), rolling: &world.rolling, later: &[], terms: world.terms };
+    let plan = build(&input).unwrap();
+    let pulls = |item: &Item| matches!(&item.verdict, Verdict::Change(it) if it.diff.concat().contains("/etcd:"));
+    let is_worker = |owner: &Owner| matches!(owner, Owner::Node(node) if node.as_str().starts_with('w'));
+    let pulled = plan.items().filter(|(owner, item)| is_worker(owner) && pulls(item));
+    let pulled: Vec<_> = pulled.map(|(owner, item)| (owner.clone(), item.turn.clone())).collect();
+    assert_eq!(pulled, [(Owner::Node(name("w1")), Some(Gate::Prepared))]);
 }
 
 #[test]

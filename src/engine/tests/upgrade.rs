@@ -84,6 +84,24 @@ async fn last_node_is_uncordoned_before_the_next_minor_version() {
     assert_eq!(cluster.spec().kubernetes().minor(), 32);
 }
 
+/// Only the running cluster tells that it has a witness. Its member isn't simulated, so the plan itself is refused.
+#[tokio::test(start_paused = true)]
+async fn witness_gets_its_etcd_before_the_next_minor_version() {
+    let cluster = Simulation::new();
+    assert_eq!(upgrade(&cluster, "1.32").await.unwrap(), ExitStatus::Done);
+    cluster.state().fails = Some("cordon w1");
+    assert_ne!(upgrade(&cluster, "1.33").await.unwrap(), ExitStatus::Done);
+
+    let mut spec = cluster.spec();
+    spec.nodes.retain(|node| node.name.as_str() != "cp3");
+    spec.nodes[2].etcd_witness = Some(true);
+    cluster.state().live.kubeadm_config = Some(serde_json::json!({"etcd": {"external": {}}}));
+    let next = Upgrade { to: Some("1.34".parse().unwrap()), terms: RollTerms::default() };
+    next.run(&cluster.session(), &cluster.means, &spec).await.unwrap_err();
+    let said = cluster.operator.messages.borrow().concat();
+    assert!(said.contains("The upgrade to 1.33.13 was interrupted, and is finished first."), "{said}");
+}
+
 #[tokio::test(start_paused = true)]
 async fn workers_are_drained_only_as_often_as_the_skew_policy_requires() {
     for (to, drains) in [("1.33", 1), ("1.34", 2)] {

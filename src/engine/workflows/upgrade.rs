@@ -52,7 +52,7 @@ impl Upgrade {
         }
         let desired = |release: &Release| means.desired(ClusterSpec { release: release.clone(), ..spec.clone() });
         let step = |later| Step { terms: self.terms, later, written: spec.kubernetes() };
-        let unfinished = live.and_then(|live| upgrade::unfinished(spec, live, way[0].kubernetes));
+        let unfinished = live.and_then(|live| upgrade::unfinished(&survey.spec, live, way[0].kubernetes));
         if let Some(release) = unfinished.filter(|release| *release != way[0]) {
             session.say(&format!("The upgrade to {now} was interrupted, and is finished first."));
             let ended = session.run(&desired(&release), &mut step(&way[..])).await?;

@@ -112,7 +112,8 @@ pub fn oldest_kubelet(spec: &ClusterSpec, live: &Live) -> Option<KubeVersion> {
 }
 
 /// The release of all control planes, if an interrupted upgrade to it must be finished before the one to `next`: it has left a
-/// node cordoned, a worker that would be too old, or the witness with an older etcd.
+/// node cordoned, a worker that would be too old, or the witness with an older etcd. `spec` is the observed one, which
+/// knows the witness.
 pub fn unfinished(spec: &ClusterSpec, live: &Live, next: KubeVersion) -> Option<Release> {
     let versions = versions(spec, live);
     let is_cordoned = |node: &NodeSpec| live.nodes.get(&node.name).is_some_and(|node| node.cordoned);

@@ -42,6 +42,17 @@ fn command_line_overrides_the_variable() {
 }
 
 #[test]
+fn check_shows_a_pinned_etcd() {
+    let folder = folder();
+    let pinned = format!("{SMALLEST}\n[override.cluster]\netcd.local.imageTag = \"3.7.99-0\"\n");
+    fs::write(folder.path().join("kbootstrap.toml"), pinned).unwrap();
+    for format in ["human", "json"] {
+        let shown = run_in(folder.path(), &["check", "--output", format], &[]);
+        assert!(shown.starts_with("exit 0\n") && shown.contains("3.7.99-0"), "{shown}");
+    }
+}
+
+#[test]
 fn missing_inventory_is_reported() {
     let folder = tempfile::tempdir().unwrap();
     for command in [&["check"][..], &["up"], &["node", "remove", "w1"], &["ssh", "cp1"], &["backup"]] {

@@ -9,6 +9,7 @@ use crate::{
         state::live::Cluster,
     },
     plan::layout,
+    render::images::etcd_tag,
     ui::Paint,
 };
 
@@ -17,7 +18,7 @@ pub fn of(spec: &ClusterSpec, paint: Paint) -> String {
     let release = &spec.release;
     let mut lines = vec![
         field("cluster", spec.name.as_str()),
-        field("kubernetes", &format!("{} (etcd {}, CoreDNS {})", release.kubernetes, release.etcd, release.coredns)),
+        field("kubernetes", &format!("{} (etcd {}, CoreDNS {})", release.kubernetes, etcd_tag(spec), release.coredns)),
         field("endpoint", &format!("{} ({})", spec.endpoint, spec.endpoint.kind)),
         field("network", &network(spec)),
         field("runtime", &runtime(spec)),

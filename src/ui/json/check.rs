@@ -7,6 +7,7 @@ use serde::Serialize;
 use crate::diag::{Located, Problems};
 use crate::model::spec::cluster::{ClusterSpec, NodeSpec};
 use crate::model::value::net::HasFamily;
+use crate::render::images::etcd_tag;
 
 /// The whole document.
 #[derive(Debug, Serialize)]
@@ -56,7 +57,7 @@ const SCHEMA: &str = "kbootstrap.check/v1";
 struct Cluster {
     name: String,
     kubernetes: String,
-    etcd: &'static str,
+    etcd: String,
     coredns: &'static str,
     pause: &'static str,
     endpoint: Endpoint,
@@ -105,7 +106,7 @@ impl Cluster {
         Self {
             name: spec.name.to_string(),
             kubernetes: spec.kubernetes().to_string(),
-            etcd: spec.release.etcd,
+            etcd: etcd_tag(spec).to_owned(),
             coredns: spec.release.coredns,
             pause: spec.release.pause,
             endpoint: Endpoint {

@@ -198,12 +198,36 @@ fn stamp(now: OffsetDateTime) -> String {
         .expect("the current time can be formatted")
 }
 
-/// The file to write: `to`, or a file with this name if `to` is a folder. `failed` is the error if there is one already.
+/// The file to write: `to`, or a file with this name if `to` is a folder. `failed` is the error if it exists, or its folder
+/// doesn't.
 fn destination(to: &Path, name: &str, failed: Error) -> Result<PathBuf, Error> {
     let path = if to.is_dir() { to.join(name) } else { to.to_owned() };
+    let folder = if to.to_string_lossy().ends_with('/') { Some(to) } else { path.parent() };
+    if let Some(folder) = folder.filter(|folder| !folder.as_os_str().is_empty() && !folder.is_dir()) {
+        let cause = format!("there is no folder {} on this machine", folder.display());
+        return Err(failed.cause(cause).hint("create it, or pass another one with --to"));
+    }
     if !path.exists() {
         return Ok(path);
     }
     let cause = format!("{} already exists", path.display());
-    Err(failed.cause(cause).hint("pass another file with --to").exit(ExitStatus::Usage))
+    Err(failed.cause(cause).hint("pass another file with --to, or a folder that exists").exit(ExitStatus::Usage))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn folder_of_the_destination_must_exist() {
+        let folder = tempfile::tempdir().unwrap();
+        let to = |path: &str| destination(&folder.path().join(path), "named", Error::new("take a backup"));
+        assert_eq!(to("").unwrap(), folder.path().join("named"));
+        assert_eq!(to("file").unwrap(), folder.path().join("file"));
+        assert_eq!(destination(Path::new("no-such-file"), "named", Error::new("")).unwrap(), Path::new("no-such-file"));
+        for path in ["missing/", "missing/file"] {
+            let error = format!("{:?}", to(path).unwrap_err());
+            assert!(error.contains("there is no folder"), "{error}");
+        }
+    }
 }

@@ -157,7 +157,8 @@ fn upgrade_of_a_member(wanted: &[(&PackageWish, &PackageSeen)], context: &Contex
     let hint = match (parsed(version), parsed(shall)) {
         (Some(found), Some(wanted)) if found > wanted => {
             format!(
-                "downgrades aren't possible; to continue an unfinished upgrade, run `kbootstrap upgrade --to {found}`"
+                "downgrades aren't possible: set `kubernetes` in the inventory to {found}, or continue an unfinished upgrade \
+                 with `kbootstrap upgrade --to {found}`"
             )
         }
         _ => format!(

@@ -23,9 +23,10 @@ table inet filter {
 fn closed_ports_are_reported_and_opened_on_request() {
     // w1 becomes etcd's witness.
     let lab = Lab::up("firewall", Shape::of(2, 1));
-    // Such a chain looks like one of iptables, and its answer like that of a closed port.
+    // Such a chain looks like one of iptables, and its answer like that of a closed port. A node tests for that only if
+    // none of its targets is silent.
     let rejects = RULES.replace("chain input", "chain INPUT").replace("22 accept", "22 accept; reject");
-    for (node, rules) in [("cp1", rejects.as_str()), ("cp2", RULES), ("w1", RULES)] {
+    for (node, rules) in [("cp1", rejects.as_str()), ("cp2", rejects.as_str()), ("w1", RULES)] {
         lab.ssh(node, &format!("echo '{rules}' | sudo tee /etc/nftables.conf > /dev/null")).success();
         lab.ssh(node, "sudo systemctl enable --now nftables").success();
     }

@@ -72,7 +72,11 @@ fn conversion_with_two_control_planes_adds_a_witness() {
     assert!(removed.ok(), "{removed}");
     let prober = Prober::start(&lab, "w2");
     convert(&lab).with(0);
-    prober.assert_available(100);
+    // There is no quorum while one of the two restarts, so some requests may fail.
+    for probes in prober.end() {
+        println!("  {}: {} of {} failed", probes.name, probes.failed, probes.asked);
+        assert!(probes.asked >= 100 && probes.failed * 5 < probes.asked, "{probes:?}");
+    }
     assert_converted(&lab, &["cp1", "cp2"]);
     let members = members(&lab);
     let named = |name: &str| members.iter().any(|member| member.contains(&format!("\"{name}\"")));

@@ -216,7 +216,8 @@ impl Conversion<'_> {
         let silent = context.seen.facts.kubernetes.etcd.is_none();
         items.extend(around.away().into_iter().filter(|item| !silent || item.step.as_str() != "convert.etcd-leader"));
         let disrupts = match self.spec.control_planes().count() {
-            1 => "the API doesn't answer until etcd has started as a service",
+            // One of two members is no majority.
+            1 | 2 => "the API doesn't answer until etcd has started as a service",
             _ => "the etcd member on this control plane stops, and starts again as a service",
         };
         let ops = vec![etcd::takeover::takeover(&context, true)];

@@ -286,6 +286,12 @@ fn two_control_planes() -> World {
 }
 
 #[test]
+fn plan_tells_that_two_members_lose_their_quorum() {
+    let pauses = |world: World| format!("{:?}", world.plan()).contains("the API doesn't answer until");
+    assert_eq!([two_control_planes(), World::new()].map(pauses), [true, false]);
+}
+
+#[test]
 fn managed_firewall_is_opened_before_the_witness_joins() {
     let mut world = two_control_planes();
     world.spec.firewall.manage = true;

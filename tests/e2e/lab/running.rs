@@ -152,6 +152,12 @@ impl Drop for Running {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
+        // A run that is refused has no events, so only this says why a test waited in vain.
+        if std::thread::panicking()
+            && let Some(reader) = self.stderr_reader.take()
+        {
+            eprintln!("the run said:\n{}", reader.join().unwrap_or_default());
+        }
     }
 }
 

@@ -109,6 +109,11 @@ impl Running {
     pub fn kill(mut self) -> String {
         let _ = self.child.kill();
         let _ = self.child.wait();
+        self.take_stderr()
+    }
+
+    /// Waits until its standard error is closed, and returns it. Later calls return nothing.
+    fn take_stderr(&mut self) -> String {
         self.stderr_reader.take().map(|reader| reader.join().unwrap_or_default()).unwrap_or_default()
     }
 
@@ -123,8 +128,7 @@ impl Running {
                 self.seen.push(event);
             }
             if let Some(status) = self.child.try_wait().expect("a child can be asked") {
-                let stderr =
-                    self.stderr_reader.take().map(|reader| reader.join().unwrap_or_default()).unwrap_or_default();
+                let stderr = self.take_stderr();
                 // Events that arrived between the last check and its end.
                 while let Ok(event) = self.events.recv() {
                     self.seen.push(event);
@@ -139,7 +143,7 @@ impl Running {
                     limit.as_secs(),
                     {
                         let _ = self.child.kill();
-                        self.stderr_reader.take().map(|reader| reader.join().unwrap_or_default()).unwrap_or_default()
+                        self.take_stderr()
                     }
                 );
             }
@@ -153,10 +157,8 @@ impl Drop for Running {
         let _ = self.child.kill();
         let _ = self.child.wait();
         // A run that is refused has no events, so only this says why a test waited in vain.
-        if std::thread::panicking()
-            && let Some(reader) = self.stderr_reader.take()
-        {
-            eprintln!("the run said:\n{}", reader.join().unwrap_or_default());
+        if std::thread::panicking() && self.stderr_reader.is_some() {
+            eprintln!("the run said:\n{}", self.take_stderr());
         }
     }
 }

@@ -28,7 +28,7 @@ pub fn condition() -> String {
 /// The etcd key of ConfigMap `kube-system/kubeadm-config`.
 const KUBEADM_CONFIG: &str = "/registry/configmaps/kube-system/kubeadm-config";
 
-/// Asks both. Prints each answer, followed by a line with the HTTP status (000 without an answer within two seconds).
+/// Asks both. Prints each answer, followed by a line with the HTTP status (000 without an answer).
 pub fn command() -> String {
     let member = EtcdLayout::local_url() + "/v3";
     let key = STANDARD.encode(KUBEADM_CONFIG);
@@ -177,7 +177,15 @@ fn hex(decimal: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use std::{
+        io::{BufRead, BufReader, Read, Write},
+        net::{TcpListener, TcpStream},
+        thread,
+        time::Duration,
+    };
+
     use super::*;
+    use crate::step::testing::sh;
 
     // Made up, with the fields of etcd 3.5.15's member list and status.
     const MEMBERS: &str = r#"{"header":{"cluster_id":"14841639068965178418","member_id":"10276657743932975437","raft_term":"2"},"members":[{"ID":"10276657743932975437","name":"cp1","peerURLs":["https://10.77.0.11:2380"],"clientURLs":["https://10.77.0.11:2379"]},{"ID":"1234","peerURLs":["https://10.77.0.12:2380"],"isLearner":true}]}"#;
@@ -188,6 +196,62 @@ mod tests {
     fn read(answers: [(&str, u16); 4]) -> (Option<Etcd>, Option<u16>) {
         let text: String = answers.iter().map(|(body, code)| format!("{body}\n#{code:03}\n")).collect();
         parse(Some(&Section { code: 0, out: text.as_bytes(), err: b"" }))
+    }
+
+    /// Runs the command with the real curl. One server stands for etcd and the API server: it answers the request for `slow`
+    /// after `delay`, or never. Returns the result and the requested paths.
+    fn ask(slow: &str, delay: Option<Duration>) -> ((Option<Etcd>, Option<u16>), Vec<String>) {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = listener.local_addr().unwrap();
+        let found = format!(r#"{{{HEADER},"count":"1"}}"#);
+        let serve = |stream: TcpStream| {
+            let (mut stream, mut head) = (BufReader::new(stream), String::new());
+            while !head.ends_with("\r\n\r\n") && stream.read_line(&mut head).unwrap() > 0 {}
+            let path = head.split(' ').nth(1)?.rsplit('/').next()?.to_owned();
+            let bodies = [("list", MEMBERS), ("status", STATUS), ("range", &found), ("readyz", "ok")];
+            let (_, body) = bodies.into_iter().find(|(name, _)| *name == path)?;
+            if let Some(delay) = if path == slow { delay } else { Some(Duration::ZERO) } {
+                thread::sleep(delay);
+                let head = format!("HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {}", body.len());
+                let _ = stream.get_mut().write_all(format!("{head}\r\n\r\n{body}").as_bytes());
+            }
+            let _ = stream.read_to_end(&mut Vec::new());
+            Some(path)
+        };
+        let url = format!("http://{address}");
+        let script = command().replace(&EtcdLayout::local_url(), &url).replace("https://127.0.0.1:6443", &url);
+        thread::scope(|scope| {
+            let server = scope.spawn(|| listener.incoming().map_while(|stream| serve(stream.ok()?)).collect());
+            let said = sh(&script);
+            // A connection without a request ends the server.
+            drop(TcpStream::connect(address));
+            (parse(Some(&Section { code: 0, out: said.unwrap().as_bytes(), err: b"" })), server.join().unwrap())
+        })
+    }
+
+    #[test]
+    fn a_slow_answer_is_not_taken_for_silence() {
+        thread::scope(|scope| {
+            for slow in ["list", "status", "range", "readyz"] {
+                scope.spawn(move || {
+                    let ((etcd, readyz), _) = ask(slow, Some(Duration::from_millis(2500)));
+                    assert_eq!((etcd.and_then(|etcd| etcd.kubeadm_config), readyz), (Some(true), Some(200)), "{slow}");
+                });
+            }
+        });
+    }
+
+    #[test]
+    fn a_silent_member_is_waited_for_once() {
+        let (answers, asked) = ask("list", None);
+        assert_eq!(answers, (None, Some(200)));
+        assert_eq!(asked, ["list", "readyz"]);
+    }
+
+    #[test]
+    fn a_member_without_a_quorum_still_gives_its_own_view() {
+        let ((etcd, readyz), _) = ask("range", None);
+        assert_eq!((etcd.expect("answered").kubeadm_config, readyz), (None, Some(200)));
     }
 
     /// With an IPv6 node IP, etcd doesn't listen on 127.0.0.1.

@@ -192,12 +192,16 @@ async fn remove_once(session: &Session, node: &NodeName, peer: &str) -> Result<R
 
 /// The ids of the members that report themselves healthy, checked from one control plane.
 async fn healthy(session: &Session, via: &NodeName, voters: &[&EtcdMember]) -> Result<Vec<String>, String> {
-    let urls = voters.iter().filter_map(|voter| Some((voter.id.as_str(), client_url(voter.peer_urls.first()?)?)));
-    let checks = urls.map(|(id, url)| format!("kb_check {} {}", quote(id), quote(&url)));
-    let parts = [EtcdLayout::credentials(), include_str!("etcd/health.sh").to_owned()];
-    let script = Script::new(wrap(&parts.into_iter().chain(checks).collect::<Vec<_>>().join("\n")));
+    let script = Script::new(wrap(&health_checks(voters)));
     let output = session.link.look(via, &script, Limits::within(LIMIT)).await.map_err(|error| error.to_string())?;
     Ok(String::from_utf8_lossy(&output.stdout).lines().map(String::from).collect())
+}
+
+/// A script that asks all voters at once, so that silent ones don't add up to [`LIMIT`].
+fn health_checks(voters: &[&EtcdMember]) -> String {
+    let urls = voters.iter().filter_map(|voter| Some((voter.id.as_str(), client_url(voter.peer_urls.first()?)?)));
+    let checks: Vec<String> = urls.map(|(id, url)| format!("kb_check {} {} &", quote(id), quote(&url))).collect();
+    [&EtcdLayout::credentials(), include_str!("etcd/health.sh"), &checks.join("\n"), "wait"].join("\n")
 }
 
 /// A member's client URL: its peer URL with the client port.
@@ -213,10 +217,36 @@ pub(super) fn decimal(hex: &str) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use std::{
+        io::{BufRead, BufReader, Write},
+        net::TcpListener,
+        process::Command,
+        thread,
+    };
+
     use super::*;
 
     fn member(id: &str, name: &str, learner: bool) -> EtcdMember {
         EtcdMember { id: id.into(), name: name.into(), peer_urls: vec![], learner }
+    }
+
+    #[test]
+    fn slow_voters_are_healthy() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        let voters = ["a1", "b2"].map(|id| EtcdMember { peer_urls: vec!["peer:2380".into()], ..member(id, id, false) });
+        let script = health_checks(&voters.each_ref()).replace("peer:2379", &url);
+        // Neither gets an answer before both have asked.
+        thread::spawn(move || {
+            let streams: Vec<_> = listener.incoming().take(2).map(Result::unwrap).collect();
+            thread::sleep(Duration::from_millis(3200));
+            for mut stream in streams {
+                BufReader::new(&stream).lines().map_while(Result::ok).find(String::is_empty);
+                let _ = stream.write_all(b"HTTP/1.0 200 OK\r\n\r\n{\"health\":\"true\"}");
+            }
+        });
+        let said = String::from_utf8(Command::new("/bin/sh").args(["-c", &script]).output().unwrap().stdout).unwrap();
+        assert!(["a1\nb2\n", "b2\na1\n"].contains(&said.as_str()), "{said}");
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! What a control plane's components report: etcd its members, the API server whether it is ready.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::Duration};
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 use serde::Deserialize;
@@ -27,6 +27,9 @@ pub fn condition() -> String {
 
 /// The etcd key of ConfigMap `kube-system/kubeadm-config`.
 const KUBEADM_CONFIG: &str = "/registry/configmaps/kube-system/kubeadm-config";
+
+/// The time limit of a script with [`command`] or [`command_with_components`]: more than all their requests may take.
+pub const LIMIT: Duration = Duration::from_secs(30);
 
 /// Asks both. Prints each answer, followed by a line with the HTTP status (000 without an answer).
 pub fn command() -> String {
@@ -181,7 +184,6 @@ mod tests {
         io::{BufRead, BufReader, Read, Write},
         net::{TcpListener, TcpStream},
         thread,
-        time::Duration,
     };
 
     use super::*;
@@ -220,6 +222,8 @@ mod tests {
         };
         let url = format!("http://{address}");
         let script = command().replace(&EtcdLayout::local_url(), &url).replace("https://127.0.0.1:6443", &url);
+        // Newer versions of curl want this file even without TLS.
+        let script = script.replace("$kb_etcd_ca", "/dev/null");
         thread::scope(|scope| {
             let server = scope.spawn(|| listener.incoming().map_while(|stream| serve(stream.ok()?)).collect());
             let said = sh(&script);

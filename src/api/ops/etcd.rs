@@ -18,7 +18,8 @@ const LIMIT: Duration = Duration::from_secs(15);
 /// The state that a control plane's member reports.
 pub(super) async fn ask(session: &Session, node: &NodeName) -> Result<Etcd, String> {
     let script = Script::new(wrap(&control_plane::command()));
-    let output = session.link.look(node, &script, Limits::within(LIMIT)).await.map_err(|error| error.to_string())?;
+    let limits = Limits::within(control_plane::LIMIT);
+    let output = session.link.look(node, &script, limits).await.map_err(|error| error.to_string())?;
     let section = Section { code: 0, out: &output.stdout, err: &output.stderr };
     control_plane::parse(Some(&section)).0.ok_or_else(|| format!("the etcd member on {node} doesn't answer"))
 }
@@ -235,7 +236,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let voters = ["a1", "b2"].map(|id| EtcdMember { peer_urls: vec!["peer:2380".into()], ..member(id, id, false) });
-        let script = health_checks(&voters.each_ref()).replace("peer:2379", &url);
+        let script = health_checks(&voters.each_ref()).replace("peer:2379", &url).replace("$kb_etcd_ca", "/dev/null");
         // Neither gets an answer before both have asked.
         thread::spawn(move || {
             let streams: Vec<_> = listener.incoming().take(2).map(Result::unwrap).collect();

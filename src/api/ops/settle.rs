@@ -251,16 +251,16 @@ async fn by_node(fleet: &Fleet, wanted: &Settle) -> Result<ByNode, String> {
     if !wanted.control_plane && wanted.members.is_none() {
         return Ok(ByNode::default());
     }
-    let output = ask(fleet, wanted, &control_plane::command_with_components()).await?;
+    let output = ask(fleet, wanted, &control_plane::command_with_components(), control_plane::LIMIT).await?;
     let section = Section { code: 0, out: &output.stdout, err: &output.stderr };
     let (etcd, readyz) = control_plane::parse(Some(&section));
     Ok(ByNode { etcd, readyz, components: control_plane::well_components(&section) })
 }
 
-async fn ask(fleet: &Fleet, wanted: &Settle, script: &str) -> Result<Output, String> {
+async fn ask(fleet: &Fleet, wanted: &Settle, script: &str, limit: Duration) -> Result<Output, String> {
     let link = fleet.get(&wanted.node).ok_or("it isn't in the inventory")?;
     let connection = link.get().await.map_err(|error| error.to_string())?;
-    let output = connection.observe(&Script::new(wrap(script)), Limits::within(Duration::from_secs(15))).await;
+    let output = connection.observe(&Script::new(wrap(script)), Limits::within(limit)).await;
     if output.is_err() {
         link.drop_connection().await;
     }
@@ -272,7 +272,8 @@ async fn booted(fleet: &Fleet, wanted: &Settle) -> Option<Result<String, String>
     if !wanted.rebooted {
         return None;
     }
-    let output = ask(fleet, wanted, &format!("cat {BOOT_ID}; crictl ps -q --state Running")).await;
+    let script = format!("cat {BOOT_ID}; crictl ps -q --state Running");
+    let output = ask(fleet, wanted, &script, Duration::from_secs(15)).await;
     Some(output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()))
 }
 

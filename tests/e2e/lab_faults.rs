@@ -54,6 +54,20 @@ fn nodes_can_be_paused_disconnected_and_powered_off() {
     lab.heal("w1");
     assert!(answers(&lab, "w1") && pings(&lab, "w2", "10.77.0.21"));
 
+    // Whichever node is cut off, the hardware address of the services, which the others learn meanwhile, stays valid.
+    let (nodes, packages) = (lab.nodes(), "10.77.0.3");
+    for away in &nodes {
+        lab.cut(away);
+        for node in nodes.iter().filter(|node| *node != away) {
+            lab.ssh(node, &format!("sudo ip neighbour flush to {packages}")).success();
+            assert!(pings(&lab, node, packages), "{node} lost the services together with {away}");
+        }
+        lab.heal(away);
+        for node in &nodes {
+            assert!(pings(&lab, node, packages), "{node} lost the services when {away} came back");
+        }
+    }
+
     // Powered off: the disk is kept, the memory isn't.
     lab.ssh("w1", "echo kept | sudo tee /etc/kept > /dev/null").success();
     lab.kill("w1");

@@ -12,7 +12,9 @@ network_make() {
   in_lab ip link set lo up
   for ((i = 0; i < subnets; i++)); do
     bridge=$ID-br$i
-    in_lab ip link add "$bridge" type bridge
+    # Without an address of its own, a bridge takes the lowest one of its ports. Nodes would then lose the services for a while
+    # when another node comes or goes.
+    in_lab ip link add "$bridge" address "02:00:0a:4d:0$i:01" type bridge
     in_lab ip link set "$bridge" up
     in_lab ip addr add "10.77.$i.1/24" dev "$bridge"
     if [ "$dual_stack" = 1 ]; then in_lab ip addr add "fd00:77:$((i + 1))::1/64" dev "$bridge" nodad; fi

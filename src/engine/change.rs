@@ -25,7 +25,7 @@ use crate::{
         value::name::NodeName,
     },
     node::etcd,
-    plan::{check, convert, layout, newer},
+    plan::{check, convert, expiry, layout, newer},
 };
 
 /// How long to retry if the control planes answer but the cluster doesn't.
@@ -256,12 +256,13 @@ impl<'a> Change<'a> {
         {
             let told = |notice: &&Notice| notice.is_silence_of(&Owner::Cluster, reason);
             plan.notices.iter().filter(|notice| !told(notice)).for_each(|notice| self.operator.note(notice));
+            let hint = expiry::outage_hint(&survey.spec, &survey.observations).unwrap_or(
+                "start the control planes, then run the same command again. If most etcd members are gone for good, run \
+                 `kbootstrap etcd recover`; if there never was a cluster, put bare machines in their place",
+            );
             return Err(Error::new("start")
                 .cause(format!("the cluster's state is unknown: {reason}"))
-                .hint(
-                    "start the control planes, then run the same command again. If most etcd members are gone for good, run \
-                     `kbootstrap etcd recover`; if there never was a cluster, put bare machines in their place",
-                )
+                .hint(hint)
                 .into());
         }
         if plan.refusals().next().is_some() {

@@ -18,7 +18,7 @@ use crate::{
         },
         value::name::NodeName,
     },
-    plan::{self, Scope, fixed},
+    plan::{self, Scope, expiry, fixed},
     playbook::Playbook,
     shell,
     transport::Connector,
@@ -110,7 +110,9 @@ impl Desired {
             }
             Cluster::Unknown { reason } => (
                 format!("the cluster's state is unknown: {reason}"),
-                "start the control planes, or wait until they have booted; `kbootstrap status` shows them",
+                expiry::outage_hint(&survey.spec, &survey.observations).unwrap_or(
+                    "start the control planes, or wait until they have booted; `kbootstrap status` shows them",
+                ),
             ),
         };
         Err(Error::new(attempted).cause(cause).hint(hint))

@@ -96,6 +96,17 @@ pub fn lost_credentials(spec: &ClusterSpec, node: &NodeSpec, seen: &Seen) -> Opt
     expiring(spec, node, seen).iter().any(|file| file.path == KUBELET && file.expired).then_some("it has expired")
 }
 
+/// What to do if [`keep_servers_down`] holds.
+pub const RENEW_FIRST: &str =
+    "certificates have expired: switch on all control planes, then run `kbootstrap certs renew`";
+
+/// Whether the node's etcd member or API server needs a certificate that has expired and can be renewed. A kubelet
+/// without valid credentials exits before it starts static pods.
+pub fn keep_servers_down(spec: &ClusterSpec, node: &NodeSpec, seen: &Seen) -> bool {
+    let is_needed = |path: &str| path != kubelet_certificate::PATH && (path != KUBELET || node.is_control_plane());
+    expiring(spec, node, seen).iter().any(|file| file.expired && file.remedy == Remedy::Renew && is_needed(&file.path))
+}
+
 /// `None` if nothing on this node uses the file.
 fn remedy(spec: &ClusterSpec, node: &NodeSpec, path: &str) -> Option<Remedy> {
     let service = EtcdLayout::Service;

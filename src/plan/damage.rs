@@ -8,6 +8,7 @@ use crate::{
         spec::{
             cluster::ClusterSpec,
             etcd::{EtcdLayout, quorum},
+            node::NodeSpec,
         },
         state::{
             believed,
@@ -18,6 +19,7 @@ use crate::{
         },
         value::name::NodeName,
     },
+    node::certificates,
     render::etcd::peer_url,
 };
 
@@ -27,6 +29,8 @@ pub struct Members<'a> {
     pub all: Vec<(&'a NodeName, State)>,
     /// Whether a control plane can read the cluster's data.
     pub has_quorum: bool,
+    /// Those that a start can't bring back before their certificates are renewed. Empty if the cluster answers.
+    pub expired: Vec<&'a NodeName>,
 }
 
 /// One member.
@@ -78,7 +82,12 @@ impl<'a> Members<'a> {
             }
             _ => (&node.name, State::Silent),
         });
-        Self { all: all.collect(), has_quorum }
+        let is_expired = |node: &&NodeSpec| match (cluster.live(), observations.get(&node.name)) {
+            (None, Some(Observation::Seen(seen))) => certificates::keep_servers_down(spec, node, seen),
+            _ => false,
+        };
+        let expired = spec.members().filter(is_expired).map(|node| &node.name).collect();
+        Self { all: all.collect(), has_quorum, expired }
     }
 
     /// Each member that is down, with its cause and what to do.
@@ -112,6 +121,7 @@ impl<'a> Members<'a> {
         let left = self.all.len() - count(State::has_lost_data);
         let replace = format!("`kbootstrap node replace {name}` lets it join again with the data of the others");
         match trouble {
+            Trouble::Stopped if self.expired.contains(&name) => certificates::RENEW_FIRST.to_owned(),
             Trouble::Stopped => "`kbootstrap up` starts it".to_owned(),
             Trouble::Crashes(_) => "`kbootstrap up` starts it with the inventory's settings".to_owned(),
             Trouble::Unmounted(_) => "mount the disk, then run `kbootstrap up`".to_owned(),

@@ -75,6 +75,12 @@ fn notice(remedy: Remedy, files: &[(&NodeName, Expiring)]) -> Option<Notice> {
     Some(Notice { node: None, text, hint: Some(hint.to_owned()) })
 }
 
+/// What to do about a cluster that doesn't answer, if expired certificates explain that.
+pub fn outage_hint(spec: &ClusterSpec, observations: &BTreeMap<NodeName, Observation>) -> Option<&'static str> {
+    let mut nodes = answered(spec, observations);
+    nodes.any(|(node, seen)| certificates::keep_servers_down(spec, node, seen)).then_some(certificates::RENEW_FIRST)
+}
+
 fn is_unfinished(node: &NodeSpec, seen: &Seen) -> bool {
     node.is_control_plane() && certificates::is_unfinished(seen)
 }

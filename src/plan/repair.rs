@@ -1,6 +1,6 @@
 //! What `up` does first if etcd members are down: start those that have their data, and name the repair of the others. Pure.
 
-use super::{Input, basis::Basis, damage::Members, item};
+use super::{Input, basis::Basis, damage::Members, expiry, item};
 use crate::{
     model::{
         run::plan::{Chain, Extent, Notice, Owner, Plan, Refusal, Verdict},
@@ -35,6 +35,7 @@ pub fn build(input: &Input<'_>) -> Option<Plan> {
         }
         match (trouble, input.cluster) {
             (Trouble::Stopped | Trouble::Crashes(_), Cluster::Live(_)) => {}
+            (Trouble::Stopped, _) if members.expired.contains(&name) => refusals.push((name, finding)),
             (Trouble::Stopped | Trouble::Crashes(_), _) => {
                 repairs.push((name, trouble, etcd::repair::judge(&basis.context(node, seen))));
             }
@@ -51,6 +52,9 @@ pub fn build(input: &Input<'_>) -> Option<Plan> {
         items: vec![item(STEP.0, STEP.1, verdict)],
     };
     let mut plan = Plan { extent: Extent::Repair, ..Plan::default() };
+    if !members.expired.is_empty() {
+        plan.notices = expiry::notices(input.spec, input.observations);
+    }
     // After a boot, members that are about to start look like stopped ones.
     plan.settling = refusals.is_empty() && repairs.iter().all(|(_, trouble, _)| **trouble == Trouble::Stopped);
     if repairs.is_empty() {

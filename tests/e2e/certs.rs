@@ -50,6 +50,9 @@ fn expire_and_renew(lab: &Lab) {
     until("the cluster is down", Duration::from_secs(60), || !lab.kubectl("cp1", "get nodes").ok());
     let status = lab.kbootstrap(&["certs", "status", &inventory]);
     assert!(status.code == Some(1) && status.stdout.contains("expired"), "{status}");
+    let up = lab.kbootstrap(&["up", &inventory, "--yes"]);
+    let error = up.stderr.split_once("error: could not start").map_or("", |(_, error)| error);
+    assert!(error.contains("certs renew") && !error.contains("etcd recover"), "{up}");
     renew(lab);
     let all = lab.nodes().len();
     until("all nodes are back", Duration::from_secs(90), || {

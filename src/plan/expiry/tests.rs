@@ -5,7 +5,12 @@ use crate::{
     model::{
         run::plan::{Chain, Change},
         spec::etcd::EtcdLayout,
-        state::{facts::Etcd, live::Cluster, observe::CommandSeen},
+        state::{
+            facts::{ClusterIdentity, Etcd},
+            live::Cluster,
+            observe::CommandSeen,
+            trouble::Trouble,
+        },
     },
     node::{certificates::UNFINISHED, kubelet_certificate},
     plan::{self, expand, item},
@@ -112,6 +117,41 @@ fn certificates_are_reported_and_renewed_from_60_days_before_they_expire() {
     let expired = World::new().with("cp1", API, 9).with("cp1", MEMBER, 9).with("w1", MEMBER, -1);
     let wanted = "on w1 expired on 2027-01-14, as the first of 3 on cp1, w1: renew certificates with `kbootstrap certs";
     assert!(expired.warnings()[0].contains(wanted), "{:?}", expired.warnings());
+}
+
+#[test]
+fn only_expired_certificates_that_servers_need_explain_an_outage() {
+    for (node, path, days, explains) in [
+        ("cp1", API, -1, true),
+        ("cp2", "/etc/kubernetes/admin.conf", -1, true),
+        ("w1", MEMBER, -1, true),
+        ("cp1", API, 1, false),
+        ("cp1", KUBELET, -1, true),
+        ("w1", KUBELET, -1, false),
+        ("cp1", kubelet_certificate::PATH, -1, false),
+        ("cp1", "/etc/kubernetes/pki/own.crt", -1, false),
+    ] {
+        let world = World::new().with(node, path, days);
+        assert_eq!(outage_hint(&world.spec, &world.observations).is_some(), explains, "{path}, {days} days");
+    }
+}
+
+/// As after a boot of machines that were off when their certificates expired.
+#[test]
+fn members_with_expired_certificates_are_not_started_in_vain() {
+    let mut world = World::new().with("cp1", API, -1).with("cp2", API, -1).with("w1", MEMBER, -1);
+    world.cluster = Cluster::Unknown { reason: "no answer".into() };
+    for node in ["cp1", "cp2", "w1"] {
+        let there = &mut world.seen(node).facts.kubernetes;
+        (there.etcd, there.etcd_state.trouble) = (None, Some(Trouble::Stopped));
+        there.identity = Some(ClusterIdentity::lab(1));
+    }
+    let (spec, observations, cluster) = (&world.spec, &world.observations, &world.cluster);
+    let input = Input { spec, steps: &BTreeMap::new(), cluster_steps: &[], observations, cluster };
+    let plan = plan::repair::build(&input).unwrap();
+    let hints: Vec<&str> = plan.refusals().map(|(.., refusal)| refusal.hint.as_str()).collect();
+    assert_eq!(hints, [certificates::RENEW_FIRST; 3]);
+    assert!(plan.notices[0].text.contains("expired on 2027-01-14") && !plan.settling, "{plan:?}");
 }
 
 #[test]

@@ -72,6 +72,11 @@ impl Kubeconfig {
             Ok(None) => return Err(no_credentials(&seen).into()),
             Err(why) => return Err(Error::new("find the administrator's credentials").cause(why.as_str()).into()),
         };
+        // The user's kubeconfig may still have a valid one.
+        if let Some(expired) = conf.expired() {
+            let hint = "run `kbootstrap certs renew`, then the same command again";
+            return Err(Error::new("write a kubeconfig").cause(expired).hint(hint).into());
+        }
         if self.merge {
             self.add(&seen, &conf, output).await?;
             return Ok(ExitStatus::Done);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use bytes::Bytes;
-use rcgen::{CertifiedKey, generate_simple_self_signed};
+use rcgen::{CertificateParams, CertifiedKey, KeyPair, date_time_ymd, generate_simple_self_signed};
 use rustls::ServerConfig;
 use rustls::pki_types::PrivateKeyDer;
 use serde_json::{Value, json};
@@ -50,6 +50,16 @@ impl Api {
             "users": [{ "name": "admin", "user": { "client-certificate-data": cert, "client-key-data": key } }],
         });
         Self { port, certificate, admin_conf: admin_conf.to_string() }
+    }
+
+    /// From now on, machines get an `admin.conf` with a certificate that expired on 2020-02-03.
+    pub fn expire_admin(&mut self) {
+        let mut expired = CertificateParams::default();
+        expired.not_after = date_time_ymd(2020, 2, 3);
+        let pem = expired.self_signed(&KeyPair::generate().unwrap()).unwrap().pem();
+        let mut conf: Value = serde_json::from_str(&self.admin_conf).unwrap();
+        conf["users"][0]["user"]["client-certificate-data"] = BASE64_STANDARD.encode(pem).into();
+        self.admin_conf = conf.to_string();
     }
 
     /// Turns the machine into a control plane of this API server's cluster, with credentials. Its port 6443 leads here.

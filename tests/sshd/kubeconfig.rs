@@ -80,3 +80,20 @@ fn a_load_balancer_that_is_out_of_reach_needs_the_tunnel() {
     assert!(ran.code == Some(0) && ran.stderr.contains("can't reach localhost:1."), "{ran}");
     assert!(ran.stderr.contains("--server https://127.0.0.1:6443 get nodes"), "{ran}");
 }
+
+#[test]
+fn an_expired_certificate_is_never_written() {
+    let mut api = Api::start(|_| None);
+    api.expire_admin();
+    let mut cluster = Cluster::new();
+    cluster.add(api.joined(Machine::control_plane("cp1")));
+    for (more, file) in [
+        (&["--merge"][..], cluster.home().join(".kube/config")),
+        (&[], cluster.here().join("lab.kubeconfig")),
+        (&["--user", "jane"], cluster.here().join("lab-jane.kubeconfig")),
+    ] {
+        let ran = cluster.run(&[&["kubeconfig", INVENTORY], more].concat());
+        assert!(ran.code == Some(1) && ran.stderr.contains("admin.conf expired on 2020-02-03"), "{ran}");
+        assert!(ran.stderr.contains("kbootstrap certs renew") && !file.exists(), "{ran}");
+    }
+}

@@ -2,10 +2,12 @@
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use serde::{Deserialize, Deserializer};
+use time::OffsetDateTime;
 use zeroize::Zeroizing;
 
 use crate::api::KubeError;
 use crate::model::value::secret::Secret;
+use crate::pki;
 use crate::yaml::{self, Dialect};
 
 /// The parts of an `admin.conf` that are needed here.
@@ -98,6 +100,13 @@ impl AdminConf {
             cluster: context.cluster,
             user: context.user,
         })
+    }
+
+    /// Says that the client's certificate has expired, if it has by this machine's clock.
+    pub fn expired(&self) -> Option<String> {
+        let until = pki::certificates(self.certificate.as_bytes()).ok()?.first()?.not_after;
+        (until <= OffsetDateTime::now_utc())
+            .then(|| format!("the certificate in admin.conf expired on {}", until.date()))
     }
 }
 

@@ -75,6 +75,13 @@ impl Workflow for Renewal {
         self.renewed = true;
         Ok(())
     }
+
+    fn after(&mut self, change: &Change<'_>) -> Result<(), Failure> {
+        change
+            .session
+            .say("Your kubeconfig still has the old certificate. `kbootstrap kubeconfig --merge` updates it.");
+        Ok(())
+    }
 }
 
 /// A plan with a refusal if the cluster doesn't answer, but not because of its certificates. Renewing them all at once would

@@ -98,7 +98,7 @@ impl Take {
         let settled = layout::settled(spec, &cluster, &seen.observations);
         refuse_in_between(&settled, &cluster, &seen.observations)?;
         let etcd = settled.etcd;
-        let admin_conf = seen.admin_conf.as_ref().ok().and_then(Option::as_ref);
+        let admin_conf = seen.credentials();
         let live = match cluster {
             Cluster::Live(live) => live,
             Cluster::Absent | Cluster::HalfFormed { .. } => {

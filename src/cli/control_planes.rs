@@ -138,6 +138,11 @@ impl ControlPlanes {
         self.connector.connect(&route.target).await
     }
 
+    /// The administrator's credentials, if there are any that can be trusted.
+    pub fn credentials(&self) -> Option<&AdminConf> {
+        self.admin_conf.as_ref().ok()?.as_ref()
+    }
+
     /// A client for the API, or why there is none.
     pub fn client(&self) -> Result<::kube::Client, String> {
         let silent = self.observations.iter().find_map(|(node, observation)| match observation {
@@ -148,6 +153,9 @@ impl ControlPlanes {
         });
         let conf = self.admin_conf.clone()?;
         let conf = conf.ok_or_else(|| silent.unwrap_or_else(|| "there is no cluster yet".to_owned()))?;
+        if let Some(expired) = conf.expired() {
+            return Err(expired);
+        }
         api::client(Arc::clone(&self.link), &conf).map_err(|why| why.to_string())
     }
 
@@ -169,7 +177,7 @@ impl ControlPlanes {
             (Ok(conf), _) => api::ask(Arc::clone(&self.link), conf.as_ref(), &[], None).await,
             (Err(why), _) => Answer::Failed(why.clone()),
         };
-        api::classify(&sights, answer)
+        api::classify(&sights, answer.explained(self.credentials()))
     }
 
     /// The scheduled backups of each control plane that answered, and errors for answers that can't be parsed.

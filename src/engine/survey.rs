@@ -91,7 +91,7 @@ impl Desired {
             Ok(None) => (None, Answer::NotAsked),
             Err(why) => (None, Answer::Failed(why)),
         };
-        let cluster = api::classify(&Sight::all(&self.spec, &observations), answer);
+        let cluster = api::classify(&Sight::all(&self.spec, &observations), answer.explained(admin_conf.as_ref()));
         if let (Some(conf), Cluster::Live(_)) = (&mut admin_conf, &cluster) {
             // The API accepted these credentials, so the other CAs in the file are the cluster's, too: it has two during a
             // rotation.

@@ -98,12 +98,20 @@ pub fn lost_credentials(spec: &ClusterSpec, node: &NodeSpec, seen: &Seen) -> Opt
 
 /// What to do if [`keep_servers_down`] holds.
 pub const RENEW_FIRST: &str =
-    "certificates have expired: switch on all control planes, then run `kbootstrap certs renew`";
+    "certificates have expired: run `kbootstrap certs renew`, which needs SSH to all control planes";
 
-/// Whether the node's etcd member or API server needs a certificate that has expired and can be renewed. A kubelet
-/// without valid credentials exits before it starts static pods.
+/// Whether a certificate that has expired and can be renewed keeps the node's etcd member or API server from answering
+/// kbootstrap. A kubelet without valid credentials exits before it starts static pods.
 pub fn keep_servers_down(spec: &ClusterSpec, node: &NodeSpec, seen: &Seen) -> bool {
-    let is_needed = |path: &str| path != kubelet_certificate::PATH && (path != KUBELET || node.is_control_plane());
+    const OTHERS: [&str; 6] = [
+        kubelet_certificate::PATH,
+        "/etc/kubernetes/super-admin.conf",
+        "/etc/kubernetes/controller-manager.conf",
+        "/etc/kubernetes/scheduler.conf",
+        "/etc/kubernetes/pki/apiserver-kubelet-client.crt",
+        "/etc/kubernetes/pki/front-proxy-client.crt",
+    ];
+    let is_needed = |path: &str| !OTHERS.contains(&path) && (path != KUBELET || node.is_control_plane());
     expiring(spec, node, seen).iter().any(|file| file.expired && file.remedy == Remedy::Renew && is_needed(&file.path))
 }
 

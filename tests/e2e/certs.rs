@@ -53,6 +53,8 @@ fn expire_and_renew(lab: &Lab) {
     let up = lab.kbootstrap(&["up", &inventory, "--yes"]);
     let error = up.stderr.split_once("error: could not start").map_or("", |(_, error)| error);
     assert!(error.contains("certs renew") && !error.contains("etcd recover"), "{up}");
+    let reboot = lab.kbootstrap(&["reboot", "-f", &inventory, "w1", "--plan"]);
+    assert!(reboot.stdout.contains("admin.conf expired on") && reboot.stdout.contains("certs renew"), "{reboot}");
     renew(lab);
     let all = lab.nodes().len();
     until("all nodes are back", Duration::from_secs(90), || {

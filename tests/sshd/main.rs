@@ -11,6 +11,7 @@ mod backups;
 mod bulk;
 mod confirm;
 mod exec;
+mod expired;
 mod faults;
 mod host_certificates;
 mod host_keys;

@@ -4,6 +4,7 @@ use clap::Args;
 
 use super::rows;
 use crate::{
+    api::AdminConf,
     cli::{Format, Machines, Output, control_planes::ControlPlanes},
     engine::Failure,
     error::{Error, ExitStatus},
@@ -32,7 +33,7 @@ impl Members {
             });
             return Err(Error::new("list the members of etcd")
                 .cause("no control plane reports any")
-                .details(silent)
+                .details(silent.cloned().chain(seen.credentials().and_then(AdminConf::expired)))
                 .hint("run `kbootstrap status`, or on a control plane: sudo crictl ps -a --name etcd")
                 .into());
         };

@@ -16,7 +16,7 @@ use crate::{
         value::{name::NodeName, timeout::Timeout},
     },
     plan::{
-        Scope, patch, reboot,
+        Scope, expiry, patch, reboot,
         roll::{self, Machines, Roll},
     },
 };
@@ -70,7 +70,7 @@ impl Workflow for Maintenance<'_> {
             Task::Patch { .. } => ("patch nodes", "patch."),
         };
         if let Cluster::Unknown { reason } = &survey.cluster {
-            return Ok(roll::unknown_state(prefix, reason));
+            return Ok(roll::unknown_state(prefix, reason, expiry::outage_hint(&survey.spec, &survey.observations)));
         }
         let (live, rolling) = change.desired.running(survey, verb).await?;
         let roll = Roll { spec: &survey.spec, live, rolling: &rolling, terms: *terms, prefix };

@@ -9,7 +9,7 @@ use crate::{
         storage::volume::{Claims, Snapshots},
     },
     plan::{
-        Scope,
+        Scope, expiry,
         roll::unknown_state,
         volumes::{self, Restoring, Wanted},
     },
@@ -59,7 +59,10 @@ struct Restore<'a> {
 
 impl Workflow for Restore<'_> {
     async fn plan(&mut self, change: &Change<'_>, survey: &Survey) -> Result<Plan, Failure> {
-        let Some(live) = survey.cluster.live() else { return Ok(unknown_state("volume.", "its API doesn't answer")) };
+        let Some(live) = survey.cluster.live() else {
+            let remedy = expiry::outage_hint(&survey.spec, &survey.observations);
+            return Ok(unknown_state("volume.", "its API doesn't answer", remedy));
+        };
         Ok(volumes::build(&Restoring {
             input: &change.desired.input(survey),
             live,

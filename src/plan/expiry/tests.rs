@@ -130,6 +130,8 @@ fn only_expired_certificates_that_servers_need_explain_an_outage() {
         ("w1", KUBELET, -1, false),
         ("cp1", kubelet_certificate::PATH, -1, false),
         ("cp1", "/etc/kubernetes/pki/own.crt", -1, false),
+        ("cp1", "/etc/kubernetes/super-admin.conf", -1, false),
+        ("cp1", "/etc/kubernetes/scheduler.conf", -1, false),
     ] {
         let world = World::new().with(node, path, days);
         assert_eq!(outage_hint(&world.spec, &world.observations).is_some(), explains, "{path}, {days} days");

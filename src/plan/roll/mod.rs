@@ -100,13 +100,14 @@ impl<'a> Roll<'a> {
 }
 
 /// The plan while the cluster doesn't answer. The run tries again for a while, because its only control plane may be booting.
-pub fn unknown_state(prefix: &str, reason: &str) -> Plan {
+/// It doesn't if the cause is known, and `remedy` says what to do about it.
+pub fn unknown_state(prefix: &str, reason: &str, remedy: Option<&str>) -> Plan {
     let refusal = Refusal::unknown_state(
         format!("the cluster's state is unknown: {reason}"),
-        "start the control planes, or wait until they have booted; `kbootstrap status` shows them",
+        remedy.unwrap_or("start the control planes, or wait until they have booted; `kbootstrap status` shows them"),
     );
     let items = vec![checked(&format!("{prefix}cluster"), "the cluster answers", Some(refusal))];
-    Plan { chains: vec![Chain { owner: Owner::Cluster, items }], settling: true, ..Plan::default() }
+    Plan { chains: vec![Chain { owner: Owner::Cluster, items }], settling: remedy.is_none(), ..Plan::default() }
 }
 
 fn cordon(node: &NodeName) -> Op {

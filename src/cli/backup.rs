@@ -105,7 +105,7 @@ impl Take {
                 return Err(failed().cause("there is no cluster yet").hint("create it with `kbootstrap up`").into());
             }
             Cluster::Unknown { reason } => {
-                let hint = "a backup needs an etcd member with a quorum; `kbootstrap status` shows them";
+                let hint = seen.hint("a backup needs an etcd member with a quorum; `kbootstrap status` shows them");
                 return Err(failed().cause(reason).hint(hint).into());
             }
         };

@@ -21,6 +21,7 @@ use crate::{
         storage::backup::Kept,
         value::{name::NodeName, secret::Secret},
     },
+    node::certificates::RENEW_FIRST,
     plan::layout,
     transport::{Connector, Effect, TransportError},
 };
@@ -143,6 +144,11 @@ impl ControlPlanes {
         self.admin_conf.as_ref().ok()?.as_ref()
     }
 
+    /// What to do about a cluster that doesn't answer: a renewal if the credentials have expired, or else `usual`.
+    pub fn hint<'a>(&self, usual: &'a str) -> &'a str {
+        self.credentials().and_then(AdminConf::expired).map_or(usual, |_| RENEW_FIRST)
+    }
+
     /// A client for the API, or why there is none.
     pub fn client(&self) -> Result<::kube::Client, String> {
         let silent = self.observations.iter().find_map(|(node, observation)| match observation {
@@ -162,7 +168,8 @@ impl ControlPlanes {
     /// All nodes and pods, and the client that has read them.
     pub async fn load(&self) -> Result<(::kube::Client, Load), Error> {
         let failed = |why: String| {
-            Error::new("read the cluster's nodes and pods").cause(why).hint("`kbootstrap status` shows what is wrong")
+            let hint = self.hint("`kbootstrap status` shows what is wrong");
+            Error::new("read the cluster's nodes and pods").cause(why).hint(hint)
         };
         let client = self.client().map_err(failed)?;
         let load = api::load(&client, self.spec.drain).await.map_err(|why| failed(why.to_string()))?;

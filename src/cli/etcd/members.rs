@@ -34,7 +34,7 @@ impl Members {
             return Err(Error::new("list the members of etcd")
                 .cause("no control plane reports any")
                 .details(silent.cloned().chain(seen.credentials().and_then(AdminConf::expired)))
-                .hint("run `kbootstrap status`, or on a control plane: sudo crictl ps -a --name etcd")
+                .hint(seen.hint("run `kbootstrap status`, or on a control plane: sudo crictl ps -a --name etcd"))
                 .into());
         };
         match output.format() {

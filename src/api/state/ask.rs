@@ -36,3 +36,16 @@ pub async fn ask(
         Err(error) => Answer::Failed(error.to_string()),
     }
 }
+
+impl Answer {
+    /// Adds to a failure that the credentials have expired. Those of the servers usually expire on the same day.
+    #[must_use]
+    pub fn explained(mut self, credentials: Option<&AdminConf>) -> Self {
+        if let Self::Failed(reason) = &mut self
+            && let Some(expired) = credentials.and_then(AdminConf::expired)
+        {
+            *reason = format!("{reason}; {expired}");
+        }
+        self
+    }
+}

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::api::AdminConf;
 use crate::model::spec::cluster::ClusterSpec;
 use crate::model::spec::node::NodeSpec;
 use crate::model::state::facts::Kubernetes;
@@ -55,15 +54,6 @@ impl Answer {
         let has_cause = seen().any(|there| there.etcd_state.trouble.is_some())
             || sights.iter().any(|sight| sight.control_plane && sight.seen.is_err());
         (has_cause && !works).then(|| Self::Failed("etcd has no quorum, and no API server is ready".to_owned()))
-    }
-
-    /// Adds to a failure that the credentials have expired. Those of the servers usually expire on the same day.
-    #[must_use]
-    pub fn explained(self, credentials: Option<&AdminConf>) -> Self {
-        match (self, credentials.and_then(AdminConf::expired)) {
-            (Self::Failed(reason), Some(expired)) => Self::Failed(format!("{reason}; {expired}")),
-            (answer, _) => answer,
-        }
     }
 }
 

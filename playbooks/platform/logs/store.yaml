@@ -84,7 +84,7 @@ spec:
           << file("../parts/outside-pools.yaml", 10) >>
       containers:
         - name: victoria-logs
-          image: docker.io/victoriametrics/victoria-logs:v1.52.2
+          image: docker.io/victoriametrics/victoria-logs:v1.52.0
           args:
             - -storageDataPath=/data
             - << "-retentionPeriod=" ~ retention >>

@@ -1,5 +1,6 @@
-# logs.sh VICTORIA_LOGS VMALERT COLLECTOR COLLECTOR_API: the images of the component `logs`. The collector has only the parts of
-# otelcol-k8s that the component uses; its main package is in the folder logs.
+# logs.sh VICTORIA_LOGS VMALERT COLLECTOR COLLECTOR_API VICTORIA_LOGS_MODULE: the images of the component `logs`. The collector
+# has only the parts of otelcol-k8s that the component uses; its main package is in the folder logs. The Go module of
+# VictoriaLogs has versions that are no releases, and have no image.
 # uses: go.sh image.sh image.py
 (
   . "$(dirname "$0")/go.sh"
@@ -15,7 +16,7 @@
     go mod edit -require "$module"
   done
   go_install "" .
-  build victoria-logs-prod "github.com/VictoriaMetrics/VictoriaLogs@v$1" ./app/victoria-logs
+  build victoria-logs-prod "github.com/VictoriaMetrics/VictoriaLogs@v$5" ./app/victoria-logs
   build vmalert-prod "github.com/VictoriaMetrics/VictoriaMetrics@v$2" ./app/vmalert
 )
 . "$(dirname "$0")/image.sh"

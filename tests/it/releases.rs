@@ -1,5 +1,7 @@
 //! What earlier releases offered still works, and what they stored still opens. `fixtures/releases` has a folder for each.
 
+mod format_3;
+
 use std::{
     collections::BTreeSet,
     fs,
@@ -10,7 +12,7 @@ use clap::{Command, CommandFactory};
 use kbootstrap::{
     cli::Cli,
     error::ExitStatus,
-    inventory::keys::KEYS,
+    inventory::{catalogue, keys::KEYS},
     model::{former, run::step::StepId},
     playbook::{self, Name, Playbook},
 };
@@ -38,7 +40,7 @@ fn entries(folder: impl AsRef<Path>) -> Vec<PathBuf> {
 
 fn releases() -> Vec<PathBuf> {
     let all: Vec<PathBuf> = entries(fixture("")).into_iter().filter(|path| path.is_dir()).collect();
-    assert!(all.len() >= 2, "{all:?}");
+    assert!(all.len() >= 3, "{all:?}");
     all
 }
 
@@ -50,7 +52,7 @@ fn merged(text: &str) -> Option<Playbook> {
 fn surface() -> BTreeSet<String> {
     let mut all = BTreeSet::new();
     commands(&Cli::command(), "kbootstrap", &mut all);
-    all.extend(KEYS.iter().map(|key| format!("key {}", key.path)));
+    all.extend(KEYS.iter().chain(catalogue::keys()).map(|key| format!("key {}", key.path)));
     all.extend(Name::ALL.iter().map(|name| format!("from {}", name.as_str())));
     let built_in = playbook::builtin();
     all.extend(built_in.stages.iter().map(|stage| format!("stage {}", stage.id)));
@@ -231,8 +233,10 @@ fn backups_of_every_release_open() {
     };
     let unsigned = verify("6aee122", &[]);
     assert!(unsigned.starts_with("exit 0\n") && unsigned.contains("is intact, and NOT signed"), "{unsigned}");
-    let signed = verify("125e1a7", &["--ca", &fixture("125e1a7/ca.crt")]);
-    assert!(signed.starts_with("exit 0\n") && signed.contains("signed by the CA of cluster demo"), "{signed}");
+    for release in ["125e1a7", "e584bb34"] {
+        let signed = verify(release, &["--ca", &fixture(&format!("{release}/ca.crt"))]);
+        assert!(signed.starts_with("exit 0\n") && signed.contains("signed by the CA of cluster demo"), "{signed}");
+    }
 }
 
 #[test]

@@ -23,7 +23,7 @@ pub fn write(folder: &Path, files: &[(&str, &str)]) {
 }
 
 /// Runs a program in the lab's folder, where it finds Helm, trusts the lab's CA and has an empty cache.
-fn with_helm(lab: &Lab, program: &str, words: &str) -> Outcome {
+pub(crate) fn with_helm(lab: &Lab, program: &str, words: &str) -> Outcome {
     let helm = asset("helm", "");
     let mut command = lab.command("env");
     command

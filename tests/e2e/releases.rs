@@ -1,5 +1,7 @@
 //! A cluster that an earlier release created is taken over without a failed request, and its backup restores.
 
+mod format_3;
+
 use std::{fs, path::Path};
 
 use crate::lab::{Lab, Outcome, Shape, build_assets, probe::Prober, released};
@@ -20,6 +22,7 @@ fn taken_over(commit: &str, restore_options: &[&str]) {
     let earlier = released::program(commit);
     build_assets(&["image-etcd-3.5.34"]);
     let lab = Lab::up(&format!("release-{commit}"), Shape::of(3, 1));
+    released::remove_checksums(&lab);
     // Earlier releases can only back up with an image that has etcdutl.
     lab.edit_inventory(|text| format!("{text}\n[override.cluster]\netcd.local.imageTag = \"3.5.34-0\"\n"));
     // Kubernetes 1.30 drops this setting, which the first release takes for a difference.

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use super::{Outcome, cache};
+use super::{Lab, Outcome, cache};
 
 /// The program of this commit. It's built once, from the repository's history.
 pub fn program(commit: &str) -> PathBuf {
@@ -17,4 +17,27 @@ pub fn program(commit: &str) -> PathBuf {
         Outcome::of(bash).success();
     }
     program
+}
+
+/// Removes `[repository.sha256]` from the lab's inventory, because earlier releases refuse that table.
+pub(crate) fn remove_checksums(lab: &Lab) {
+    lab.edit_inventory(without_checksums);
+}
+
+fn without_checksums(inventory: &str) -> String {
+    let mut document: toml_edit::DocumentMut = inventory.parse().expect("the inventory is TOML");
+    let repository = document["repository"].as_table_mut().expect("the lab's inventory has [repository]");
+    repository.remove("sha256");
+    document.to_string()
+}
+
+#[test]
+fn only_the_checksums_are_removed() {
+    let before = "[repository]\nkey-fingerprint = \"AB\"\n";
+    let checksums = "\n[repository.sha256]\n\"one\" = \"01\"\n\"two\" = \"02\"\n";
+    let after =
+        "\n[override.kubelet]\n\"maxPods\" = 9\n\n[[node]]\nname = \"cp1\"\n\n[override.cluster]\na.b = \"c\"\n";
+    let wanted = [before, after].concat();
+    assert_eq!(without_checksums(&[before, checksums, after].concat()), wanted);
+    assert_eq!(without_checksums(&wanted), wanted);
 }

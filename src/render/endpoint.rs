@@ -32,6 +32,13 @@ const MAX_CONNECTIONS: u32 = 4096;
 /// raise FD limit`).
 const DESCRIPTORS: u32 = 4 * MAX_CONNECTIONS;
 
+/// The backend's settings if there is only one API server.
+///
+/// haproxy waits a second before it tries the same server again, and client-go sends a GET eleven times, a second apart, if its
+/// connection is closed. With three retries, each GET of the kubelet would take 43 s instead of 10 s while the API server is
+/// down, which delays the start of that very server. The one attempt gets the time of four, so a lost packet does no harm.
+const NO_RETRIES: &str = "    retries 0\n    timeout connect 4s\n";
+
 /// `haproxy.cfg` of one node, valid for haproxy 2.4 (Ubuntu 22.04) and later.
 ///
 /// A control plane uses its own API server, with the others as backups. Workers use all of them. Servers are IP addresses, so
@@ -42,8 +49,10 @@ const DESCRIPTORS: u32 = 4 * MAX_CONNECTIONS;
 /// it takes 2.5 to 3.4 s. Health checks resume their TLS session, so a check per second doesn't cost the API server a signature
 /// each time.
 pub fn config(spec: &ClusterSpec, node: &NodeSpec) -> String {
+    let has_one_server = spec.control_planes().count() == 1;
     // With nowhere else to go, a failed check would only cut off an API server that is slow.
-    let unchecked = if spec.control_planes().count() == 1 { " no-check" } else { "" };
+    let unchecked = if has_one_server { " no-check" } else { "" };
+    let retries = if has_one_server { NO_RETRIES } else { "" };
     let servers: String = spec
         .control_planes()
         .map(|server| {
@@ -91,7 +100,7 @@ backend {BACKEND}
     http-check expect status 200
     option log-health-checks
     default-server check check-ssl verify required ca-file {CA_PATH} verifyhost kubernetes inter 1s fastinter 500ms fall 2 rise 1 on-marked-down shutdown-sessions
-{servers}"
+{retries}{servers}"
     )
 }
 
@@ -166,6 +175,15 @@ mod tests {
         let mut spec = sample::cluster();
         spec.nodes.truncate(1);
         assert!(config(&spec, &spec.nodes[0]).ends_with("server cp1 10.77.0.11:6443 no-check\n"));
+    }
+
+    #[test]
+    fn the_only_server_gets_one_long_attempt() {
+        let mut spec = sample::cluster();
+        spec.nodes.truncate(1);
+        let text = config(&spec, &spec.nodes[0]);
+        let backend = text.split("\nbackend ").nth(1).unwrap();
+        assert!(backend.contains("\n    retries 0\n    timeout connect 4s\n"), "{text}");
     }
 
     #[test]

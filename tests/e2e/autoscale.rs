@@ -29,6 +29,18 @@ pub fn up_without_the_spare(lab: &Lab) {
     up(lab, &[]);
 }
 
+/// The machine at this address joins as web-1.
+pub(crate) fn pool_grows_to_its_minimum(lab: &Lab, spare: &str) {
+    let pool = format!("[[pool]]\nname = 'web'\ncpu = 2\nmemory = '2Gi'\nmin = 1\nspares = ['{spare}']\n");
+    lab.edit_inventory(|text| format!("{text}\n{pool}"));
+    assert_eq!(json(lab, "autoscale --plan")["add"][0]["node"], "web-1");
+    assert!(!has_node(lab));
+    lab.kb("autoscale --yes").success();
+    assert!(has_node(lab));
+    assert_eq!(lab.kubectl("cp1", "get nodes -l kbootstrap/pool=web -o name").success(), "node/web-1");
+    lab.assert_plan_is_empty(&lab.inventory().display().to_string());
+}
+
 pub fn waiting_pods_get_a_spare(lab: &Lab) {
     lab.apply(include_str!("autoscale/pods.yaml")).success();
     until("the oversized pod counts", MINUTES, || lab.kb("autoscale").success().contains("doesn't fit on a new node"));

@@ -163,8 +163,8 @@ impl Fleet<'_> {
     }
 
     /// The error names the pod and its PodDisruptionBudget, and the node is uncordoned.
-    pub fn blocking_pdb_stops_the_drain(&self) {
-        let manifest = include_str!("nodes/budget.yaml");
+    pub fn blocking_pdb_stops_the_drain(&self, worker: &str) {
+        let manifest = include_str!("nodes/budget.yaml").replace("@NODE@", worker);
         let apply = format!(
             "sudo tee /root/budget.yaml > /dev/null <<'Y'\n{manifest}\nY\nsudo kubectl --kubeconfig \
              /etc/kubernetes/admin.conf apply -f /root/budget.yaml"
@@ -174,13 +174,17 @@ impl Fleet<'_> {
         kubectl("-n budget rollout status deployment held --timeout=90s");
         let error = self
             .lab
-            .kbootstrap(&["node", "remove", &self.inventory, "w1", "--yes", "--drain-timeout", "8s"])
+            .kbootstrap(&["node", "remove", &self.inventory, worker, "--yes", "--drain-timeout", "8s"])
             .failure(4);
         for word in ["budget/held-", "disruption budget never"] {
             assert!(error.contains(word), "{word:?} is missing: {error}");
         }
-        assert_eq!(kubectl("get node w1 -o jsonpath='{.spec.unschedulable}'"), "", "w1 is cordoned still");
-        let planned = self.lab.kbootstrap(&["node", "remove", &self.inventory, "w1", "--plan"]).success();
+        assert_eq!(
+            kubectl(&format!("get node {worker} -o jsonpath='{{.spec.unschedulable}}'")),
+            "",
+            "{worker} is cordoned still"
+        );
+        let planned = self.lab.kbootstrap(&["node", "remove", &self.inventory, worker, "--plan"]).success();
         assert!(
             planned.contains("- pod budget/held-") && planned.contains("blocked by PodDisruptionBudget never"),
             "{planned}"
@@ -189,58 +193,58 @@ impl Fleet<'_> {
     }
 
     /// Things that don't belong to kbootstrap survive the removal of a node. `force` ignores PodDisruptionBudgets.
-    pub fn removed_worker_keeps_files_of_others(&self) {
-        self.lab.root("w1", include_str!("nodes/of_others.sh"));
+    pub fn removed_worker_keeps_files_of_others(&self, worker: &str) {
+        self.lab.root(worker, include_str!("nodes/of_others.sh"));
         let began = Instant::now();
         let force =
-            ["node", "remove", &self.inventory, "w1", "--yes", "--drain-timeout", "5s", "--on-blocked", "force"];
+            ["node", "remove", &self.inventory, worker, "--yes", "--drain-timeout", "5s", "--on-blocked", "force"];
         let done = self.lab.kbootstrap(&force);
         assert!(done.ok(), "{done}");
-        println!("w1 left in {:.1} s", began.elapsed().as_secs_f64());
-        assert!(!self.text().contains("\"w1\""), "{}", self.text());
+        println!("{worker} left in {:.1} s", began.elapsed().as_secs_f64());
+        assert!(!self.text().contains(&format!("\"{worker}\"")), "{}", self.text());
         let nodes = self.lab.kubectl("cp1", "get nodes -o name").success();
-        assert!(!nodes.contains("w1"), "{nodes}");
-        let rules = self.lab.ssh("w1", "sudo iptables-save").success();
+        assert!(!nodes.contains(worker), "{nodes}");
+        let rules = self.lab.ssh(worker, "sudo iptables-save").success();
         assert!(rules.contains("4711") && rules.contains("-A FORWARD -j MINE"), "{rules}");
         assert!(!rules.contains(":KUBE-") && !rules.contains(":FLANNEL-") && !rules.contains(":CNI-"), "{rules}");
-        let tasks = self.lab.ssh("w1", "sudo ctr -n mine tasks ls").success();
+        let tasks = self.lab.ssh(worker, "sudo ctr -n mine tasks ls").success();
         assert!(tasks.contains("RUNNING"), "a container of others: {tasks}");
         let left = "sudo cat /etc/cni/net.d/99-mine.conf.off /etc/sysctl.d/50-mine.conf; ls -d /etc/kbootstrap /etc/kubernetes \
                     /var/lib/kbootstrap/cluster.toml 2> /dev/null; ip -br link | grep -E 'cni0|flannel'; \
                     apt-mark showhold; grep -c kbootstrap /etc/hosts; true";
-        assert_eq!(self.lab.ssh("w1", left).success(), "mine\nmine\n0");
+        assert_eq!(self.lab.ssh(worker, left).success(), "mine\nmine\n0");
         self.assert_plan_is_empty();
-        let again = self.lab.kbootstrap(&["node", "remove", &self.inventory, "w1", "--yes"]);
-        assert_eq!(again.code, Some(2), "there is no w1 any more: {again}");
+        let again = self.lab.kbootstrap(&["node", "remove", &self.inventory, worker, "--yes"]);
+        assert_eq!(again.code, Some(2), "there is no {worker} any more: {again}");
         self.lab.kubectl("cp1", "delete namespace budget --wait=false").success();
     }
 
     /// Killed during the join and run again, the command adds the node and changes no other.
-    pub fn added_worker_changes_no_other_node(&self) {
+    pub fn added_worker_changes_no_other_node(&self, worker: &str, address: &str) {
         let text = self.text();
         self.lab.edit_inventory(|text| format!("{text}\n[network]\nkube-router = \"v2.11.1-lab\"\n"));
-        let add = ["node", "add", &self.inventory, "--name", "w1", "--address", "10.77.0.21", "--zone", "a", "--yes"];
+        let add = ["node", "add", &self.inventory, "--name", worker, "--address", address, "--zone", "a", "--yes"];
         assert!(self.lab.kbootstrap(&add).failure(1).contains("the pod network has changes pending"));
         self.lab.edit_inventory(|_| text);
         let mut run = Running::start(self.lab, &add);
-        let joins = run.until(Duration::from_secs(200), |event| is(event, "op-started", "w1", "kubernetes.join"));
+        let joins = run.until(Duration::from_secs(200), |event| is(event, "op-started", worker, "kubernetes.join"));
         let mut events = run.seen.clone();
         let stderr = run.kill();
         assert!(joins, "{stderr}{events:?}");
-        assert!(self.text().contains("\"w1\""), "the inventory has it from the beginning");
+        assert!(self.text().contains(&format!("\"{worker}\"")), "the inventory has it from the beginning");
         let began = Instant::now();
         let mut run = Running::start(self.lab, &add);
         run.until(Duration::from_secs(300), |event| event["event"] == "run-finished");
         events.extend_from_slice(&run.seen);
         run.end(Duration::from_secs(60)).with(0);
-        println!("w1 came in {:.1} s", began.elapsed().as_secs_f64());
+        println!("{worker} came in {:.1} s", began.elapsed().as_secs_f64());
         // Other nodes run preflight checks, which change nothing.
         let changed: BTreeSet<&str> = events
             .iter()
             .filter(|event| event["event"] == "step-finished" && event["outcome"] == "changed")
             .filter_map(|event| event["owner"]["node"].as_str())
             .collect();
-        assert_eq!(changed, BTreeSet::from(["w1"]));
+        assert_eq!(changed, BTreeSet::from([worker]));
         self.assert_plan_is_empty();
     }
 
@@ -302,6 +306,20 @@ impl Fleet<'_> {
         self.assert_plan_is_empty();
     }
 
+    /// cp2 joins again on the same machine, as a new member of etcd.
+    pub(crate) fn running_control_plane_is_replaced(&self) {
+        let member_id = || {
+            let members = self.lab.etcd_members("cp1");
+            members.iter().find(|member| member["name"] == "cp2").expect("cp2 is a member")["ID"].clone()
+        };
+        let old_id = member_id();
+        let voters = self.voters("cp1");
+        self.run(&["node", "replace", &self.inventory, "cp2", "--yes", "--delete-local-data"]);
+        assert_ne!(member_id(), old_id);
+        assert_eq!(self.voters("cp1"), voters);
+        self.assert_plan_is_empty();
+    }
+
     /// The control plane with the etcd leader.
     fn leader(&self) -> &'static str {
         let leader = self.lab.etcd_status("cp1")["leader"].clone();
@@ -322,7 +340,7 @@ impl Fleet<'_> {
         println!("the cluster was reset in {:.1} s", began.elapsed().as_secs_f64());
         let again = self.lab.kbootstrap(&reset);
         assert!(again.ok() && again.stderr.contains("Nothing to change"), "{again}");
-        for node in ["cp1", "cp2", "cp3", "w1", "w2"] {
+        for node in &self.lab.nodes() {
             let left =
                 self.lab.ssh(node, "ls -d /etc/kubernetes /etc/kbootstrap /var/lib/etcd/member 2> /dev/null; true");
             assert_eq!(left.success(), "", "left on {node}");

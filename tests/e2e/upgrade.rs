@@ -1,6 +1,4 @@
-//! `kbootstrap upgrade` from 1.30.3 to 1.31.4, with three control planes and two workers under load.
-//!
-//! First come the upgrades that must be refused. Then the upgrade is killed and resumed several times.
+//! `kbootstrap upgrade` from 1.30.3 to 1.31.4.
 
 pub mod run;
 
@@ -10,7 +8,6 @@ use std::time::{Duration, Instant};
 use crate::lab::{Lab, long, probe::Prober, until, workload::SERVICE};
 use run::{Moment, Upgrade};
 
-const NODES: [&str; 5] = ["cp1", "cp2", "cp3", "w1", "w2"];
 const TO: &str = "1.31.4";
 const ETCD: &str = "3.5.34-0";
 
@@ -45,6 +42,15 @@ const MORE_KILLS: [(&str, &str, f64); 17] = [
 /// Some moments are missed, because work continues on the nodes after a kill.
 const LEAST_KILLS: usize = 15;
 
+/// One run without interruptions. All machines of the lab must be in the cluster.
+pub(crate) fn all_nodes_are_upgraded(lab: &Lab) {
+    let before = fs::read_to_string(lab.inventory()).expect("the lab has an inventory");
+    upgrade(lab, &["--to", TO]).success();
+    assert_upgraded(lab, &before);
+}
+
+/// Three control planes and two workers are under load. First come the upgrades that must be refused. Then the upgrade is
+/// killed and resumed several times.
 pub fn upgrade_keeps_the_cluster_available(lab: &Lab) {
     let path = lab.inventory();
     let inventory = fs::read_to_string(&path).expect("the lab has an inventory");
@@ -72,6 +78,8 @@ pub fn upgrade_keeps_the_cluster_available(lab: &Lab) {
     let least = if long() { LEAST_KILLS } else { KILLS.len() };
     assert!(runs.len() > least, "it was killed only {} times", runs.len() - 1);
     assert_upgraded(lab, &before);
+    assert_etcd_and_coredns_follow_the_inventory(lab);
+    assert_backups_are_private(lab);
     prober.assert_available(500);
 }
 
@@ -184,32 +192,21 @@ fn upgrade_with_kills(lab: &Lab) -> Vec<Upgrade> {
     }
 }
 
-fn assert_upgraded(lab: &Lab, before: &str) {
-    let inventory = lab.inventory().display().to_string();
-    let now = fs::read_to_string(&inventory).expect("an inventory");
-    assert_eq!(now, before.replace("\"1.30.3\"", "\"1.31.4\""), "one value changes, and nothing else");
-    let kubelets = lab.kubectl("cp1", "get nodes -o jsonpath='{.items[*].status.nodeInfo.kubeletVersion}'").success();
-    assert_eq!(kubelets, ["v1.31.4"; 5].join(" "));
-    let closed = lab.kubectl("cp1", "get nodes -o jsonpath='{.items[*].spec.unschedulable}'").success();
-    assert_eq!(closed, "", "a node is still cordoned");
-    let images =
-        lab.kubectl("cp1", "-n kube-system get pods -o jsonpath='{.items[*].spec.containers[*].image}'").success();
+fn system_images(lab: &Lab) -> String {
+    lab.kubectl("cp1", "-n kube-system get pods -o jsonpath='{.items[*].spec.containers[*].image}'").success()
+}
+
+fn assert_etcd_and_coredns_follow_the_inventory(lab: &Lab) {
+    let images = system_images(lab);
     assert_eq!(images.matches(&format!("/etcd:{ETCD}")).count(), 3, "{images}");
-    let old: Vec<&str> = images.split_whitespace().filter(|image| image.contains("v1.30")).collect();
-    assert!(old.is_empty(), "{old:?}");
     let limits = "-n kube-system get replicasets -l k8s-app=kube-dns -o jsonpath='{..limits.memory}'";
     let limits = lab.kubectl("cp1", limits).success();
     assert_eq!(limits.matches("170Mi").count(), 1, "only CoreDNS's first pods had kubeadm's limit: {limits}");
     let lookup = "-n rolling exec deployment/web -- busybox nslookup -type=a db.corp.example.";
     assert!(lab.kubectl("cp1", lookup).success().contains("10.0.0.7"));
-    for node in NODES {
-        let held = lab.ssh(node, "apt-mark showhold").success();
-        for package in ["kubeadm", "kubectl", "kubelet", "cri-tools", "containerd"] {
-            assert!(held.lines().any(|line| line == package), "{package} is not held on {node}: {held}");
-        }
-        let timer = lab.ssh(node, "systemctl is-active kube-endpoint-return.timer; true").success();
-        assert_eq!(timer, "inactive", "{node}'s proxy uses every server again");
-    }
+}
+
+fn assert_backups_are_private(lab: &Lab) {
     let kept = "sudo sh -c \"stat -c '%a %U %n' /var/lib/kbootstrap/backup /var/lib/kbootstrap/backup/*/*\"";
     for node in ["cp2", "cp3"] {
         let files = lab.ssh(node, kept).success();
@@ -220,6 +217,27 @@ fn assert_upgraded(lab: &Lab, before: &str) {
                 "{files}"
             );
         }
+    }
+}
+
+fn assert_upgraded(lab: &Lab, before: &str) {
+    let inventory = lab.inventory().display().to_string();
+    let now = fs::read_to_string(&inventory).expect("an inventory");
+    assert_eq!(now, before.replace("\"1.30.3\"", "\"1.31.4\""), "one value changes, and nothing else");
+    let kubelets = lab.kubectl("cp1", "get nodes -o jsonpath='{.items[*].status.nodeInfo.kubeletVersion}'").success();
+    assert_eq!(kubelets, vec!["v1.31.4"; lab.nodes().len()].join(" "));
+    let closed = lab.kubectl("cp1", "get nodes -o jsonpath='{.items[*].spec.unschedulable}'").success();
+    assert_eq!(closed, "", "a node is still cordoned");
+    let images = system_images(lab);
+    let old: Vec<&str> = images.split_whitespace().filter(|image| image.contains("v1.30")).collect();
+    assert!(old.is_empty(), "{old:?}");
+    for node in &lab.nodes() {
+        let held = lab.ssh(node, "apt-mark showhold").success();
+        for package in ["kubeadm", "kubectl", "kubelet", "cri-tools", "containerd"] {
+            assert!(held.lines().any(|line| line == package), "{package} is not held on {node}: {held}");
+        }
+        let timer = lab.ssh(node, "systemctl is-active kube-endpoint-return.timer; true").success();
+        assert_eq!(timer, "inactive", "{node}'s proxy uses every server again");
     }
     let plan = lab.kbootstrap(&["plan", &inventory, "--exit-code"]);
     assert_eq!(plan.code, Some(0), "{}{}", plan.stdout, plan.stderr);

@@ -155,13 +155,13 @@ impl<'a> Volumes<'a> {
     }
 
     /// The provisioner takes the restored volume for its own.
-    pub fn nothing_is_left(&self) {
+    pub fn nothing_is_left(&self, worker: &str) {
         let lab = self.lab;
         lab.kubectl("cp1", "delete namespace store").success();
-        until("the folder is gone", MINUTES, || !lab.ssh("w2", "ls -d /var/lib/local-storage/*-db-0").ok());
+        until("the folder is gone", MINUTES, || !lab.ssh(worker, "ls -d /var/lib/local-storage/*-db-0").ok());
         lab.edit_inventory(|text| text.replace("[backup.volumes]\npassword-file = 'volumes.key'\nkeep = 2\n", ""));
         up(lab, &["--prune"]);
         let left = "ls /etc/kbootstrap/vol* /var/lib/kbootstrap/volumes/s3 /etc/systemd/system/kube-volume* || :";
-        assert_eq!(lab.root("w2", left), "");
+        assert_eq!(lab.root(worker, left), "");
     }
 }

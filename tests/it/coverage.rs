@@ -3,9 +3,12 @@
 use clap::{Command, CommandFactory};
 use kbootstrap::cli::Cli;
 
-const CHAINS: [&str; 2] = [include_str!("../e2e/chains.rs"), include_str!("../e2e/chains/small.rs")];
+const CHAINS: &str = include_str!("../e2e/chains.rs");
 
-/// The commands below this one that take `--plan`, as all do that change machines.
+/// These commands do work on the machines, but have no `--plan`.
+const WITHOUT_A_PLAN: [&str; 2] = ["backup", "volume backup"];
+
+/// The commands below this one that take `--plan`, as most do that change machines.
 fn changing(command: &Command, words: &[&str]) -> Vec<String> {
     let own = command.get_arguments().any(|argument| argument.get_long() == Some("plan")).then(|| words.join(" "));
     let below = command.get_subcommands().flat_map(|below| changing(below, &[words, &[below.get_name()]].concat()));
@@ -16,9 +19,9 @@ fn changing(command: &Command, words: &[&str]) -> Vec<String> {
 fn every_command_that_changes_a_cluster_has_a_stage() {
     let commands = changing(&Cli::command(), &[]);
     assert!(commands.contains(&"etcd recover".to_owned()), "{commands:?}");
-    for command in commands {
+    for command in commands.iter().map(String::as_str).chain(WITHOUT_A_PLAN) {
         let stage = format!(".stage(\"{command}\",");
-        assert!(CHAINS.iter().any(|chain| chain.contains(&stage)), "add a stage `{command}` to tests/e2e/chains.rs");
+        assert!(CHAINS.contains(&stage), "add a stage `{command}` to tests/e2e/chains.rs");
     }
-    assert!(CHAINS.iter().all(|chain| !chain.contains("#[ignore")));
+    assert!(!CHAINS.contains("#[ignore"));
 }

@@ -29,7 +29,10 @@ impl Members {
             false => ("w1", "/var/lib/kbootstrap/etcd"),
         };
         let flag = "# no flags for etcd".to_owned();
-        lab.edit_inventory(|text| text.replacen("[[node]]", &format!("[override.cluster]\n{flag}\n\n[[node]]"), 1));
+        // The inventory of a test that is continued has this table already.
+        if super::stages::continued().is_none() {
+            lab.edit_inventory(|text| text.replacen("[[node]]", &format!("[override.cluster]\n{flag}\n\n[[node]]"), 1));
+        }
         Self { lab, names: ["cp1", "cp2", third], data, flag: RefCell::new(flag) }
     }
 

@@ -39,6 +39,11 @@ impl Stages {
         self
     }
 
+    /// A stage that runs only with `--long`. The following stages must work with and without it.
+    pub(crate) fn long_stage(self, name: &str, work: impl FnOnce()) -> Self {
+        if super::long() { self.stage(name, work) } else { self }
+    }
+
     /// # Panics
     /// If a stage has failed.
     pub fn end(self) {

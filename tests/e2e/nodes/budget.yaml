@@ -11,7 +11,7 @@ spec:
   template:
     metadata: {labels: {app: held}}
     spec:
-      nodeSelector: {kubernetes.io/hostname: w1}
+      nodeSelector: {kubernetes.io/hostname: "@NODE@"}
       terminationGracePeriodSeconds: 1
       containers:
         - {name: pause, image: "registry.k8s.io/pause:3.9", imagePullPolicy: IfNotPresent}

@@ -8,7 +8,10 @@ impl Fleet<'_> {
     /// Every node reports its certificates, but none of their keys.
     pub fn certificates_are_reported(&self) {
         let output = self.lab.kbootstrap(&["certs", "status", &self.inventory]).success();
-        for word in ["cp1\n", "w2\n", "/etc/kubernetes/pki/etcd/peer.crt", "kubelet-client-current.pem", "364 days"] {
+        for node in self.lab.nodes() {
+            assert!(output.contains(&format!("{node}\n")), "{node} is missing: {output}");
+        }
+        for word in ["/etc/kubernetes/pki/etcd/peer.crt", "kubelet-client-current.pem", "364 days"] {
             assert!(output.contains(word), "{word:?} is missing: {output}");
         }
         self.lab.kbootstrap(&["certs", "status", &self.inventory, "--fail-under", "400d"]).failure(1);
@@ -45,7 +48,7 @@ impl Fleet<'_> {
         self.lab.kbootstrap(&["backup", "verify", &cut, "--identity", &identity]).failure(1);
         let again = self.lab.kbootstrap(&["backup", &self.inventory, "--to", &archive, "--recipient", &recipient]);
         assert_eq!(again.code, Some(2), "an existing file must not be overwritten: {again}");
-        for node in crate::lab::CONTROL_PLANES {
+        for node in &self.lab.control_planes() {
             let left =
                 self.lab.ssh(node, "sudo ls /var/lib/kbootstrap/backup/drafts /var/lib/etcd/kbootstrap-snapshot.db");
             assert_eq!(left.stdout, "", "left on {node}");

@@ -1,12 +1,13 @@
 //! Chains that run only with `--long`.
 
-use crate::lab::{Lab, Shape, Stages};
+use crate::lab::{Lab, Shape, Stages, build_assets};
 use crate::{autoscale, charts, formation, half_done, nodes::Fleet, own_network, policies, upgrade};
 
 /// Its stages count failed requests, so no other lab runs beside it.
 #[test]
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn five_machines_from_up_to_reset() {
+    build_assets(&["image-etcd-3.5.34"]);
     let lab = &Lab::up("five-machines", Shape::default());
     let inventory = &lab.inventory().display().to_string();
     let fleet = Fleet { lab, inventory: inventory.clone() };

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::{changed, network};
 use crate::{
     model::{
-        kubernetes::subset::Difference,
+        kubernetes::{subset::Difference, version::KubeVersion},
         platform::manifest::{LiveSets, Manifest, Phase, SetChange, State, UserSet},
         run::{
             op::{ClusterOp, Finding, Op},
@@ -57,8 +57,14 @@ pub fn judge(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
     for set in sets {
         let (early, late): (Vec<&Manifest>, Vec<&Manifest>) =
             set.objects.iter().partition(|it| is_early(set, it, there));
+        let (too_new, late): (Vec<&Manifest>, Vec<&Manifest>) =
+            late.into_iter().partition(|manifest| live.is_some_and(|live| waits_for_upgrade(manifest, spec, live)));
         let rejected = late.iter().filter(|it| is_rejected(it, there)).count();
-        let (mut lines, applied) = compare(late, there, &mut changes.disrupts);
+        let (mut lines, mut applied) = compare(late, there, &mut changes.disrupts);
+        for Manifest { name, object, .. } in too_new {
+            lines.push(format!("~ {name}: the running version rejects it, so it's checked after the upgrade"));
+            applied.push(object.clone());
+        }
         let change = SetChange { gone: gone(set.name.as_str()), ..change_of(set, &applied) };
         // A component may have only steps on hosts. Then it has no record.
         let is_finished = set.objects.is_empty() || there.finished.contains(set.name.as_str());
@@ -86,6 +92,14 @@ pub fn judge(spec: &ClusterSpec, live: Option<&Live>) -> Verdict {
 
 fn is_rejected(manifest: &Manifest, there: &LiveSets) -> bool {
     matches!(there.states.get(&manifest.name), Some(State::Rejected(_)))
+}
+
+/// A definition may have rules that only the inventory's version of Kubernetes knows, as that of TLSRoute has after 1.30. Sets are
+/// applied after an upgrade, so the answer of the old API server doesn't count.
+fn waits_for_upgrade(manifest: &Manifest, spec: &ClusterSpec, live: &Live) -> bool {
+    manifest.name.kind == "CustomResourceDefinition"
+        && is_rejected(manifest, &live.sets)
+        && live.version.parse::<KubeVersion>().is_ok_and(|running| running.minor() < spec.kubernetes().minor())
 }
 
 /// Whether [`judge_network`] applies it.
@@ -258,6 +272,20 @@ mod tests {
         assert_eq!(change.ops.len(), 1, "{change:?}");
         let Work::Cluster(ClusterOp::ApplySet(set)) = change.ops[0].work.clone() else { panic!("{change:?}") };
         (change, set)
+    }
+
+    #[test]
+    fn a_definition_that_the_old_version_rejects_does_not_fail_the_plan_of_an_upgrade() {
+        let shop = set(&[object("CustomResourceDefinition", "routes")]);
+        let mut live = applied(&shop);
+        live.sets.states.insert(shop.objects[0].name.clone(), State::Rejected("unknown function".to_owned()));
+        let wanted = testing::spec().kubernetes().minor();
+        for (running, finding) in [(wanted - 1, Finding::Differences), (wanted, Finding::Rejected(1))] {
+            live.version = format!("v1.{running}.3");
+            let (change, op) = planned(vec![shop.clone()], &live, false);
+            assert_eq!(change.ops[0].finding, finding);
+            assert!(op.yaml.contains("name: routes"), "{}", op.yaml);
+        }
     }
 
     #[test]

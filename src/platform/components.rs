@@ -1,5 +1,6 @@
 //! The manifests of components: their templates with the inventory's settings, what their projects publish, and their Secrets.
 
+mod definitions;
 mod secrets;
 mod template;
 
@@ -13,6 +14,7 @@ use crate::model::{
     value::{hex::sha256, name::SetName},
 };
 
+pub(crate) use definitions::accepts_published_definitions;
 pub use secrets::{SECRET, entries as secret_entries};
 
 /// A component as YAML.
@@ -34,9 +36,10 @@ fn filled(component: &Component, spec: Option<&ClusterSpec>, secret_digest: &str
     Rendered { name: component.name.clone(), needs: component.needs.clone(), files }
 }
 
-fn with_downloads(mut rendered: Rendered, component: &Component) -> Result<Rendered, Error> {
+fn with_downloads(mut rendered: Rendered, component: &Component, spec: &ClusterSpec) -> Result<Rendered, Error> {
     for download in &component.downloads {
-        rendered.files.push((download.url.clone(), download::manifests(download)?));
+        let published = download::manifests(download)?;
+        rendered.files.push((download.url.clone(), definitions::fit(published, spec.kubernetes())));
     }
     Ok(rendered)
 }
@@ -46,7 +49,7 @@ fn with_downloads(mut rendered: Rendered, component: &Component) -> Result<Rende
 /// # Errors
 /// A file can't be downloaded, or it has changed.
 pub fn public(spec: &ClusterSpec) -> Result<Vec<Rendered>, Error> {
-    spec.components.iter().map(|component| with_downloads(render(component, Some(spec)), component)).collect()
+    spec.components.iter().map(|component| with_downloads(render(component, Some(spec)), component, spec)).collect()
 }
 
 /// The same with Secrets: all that `up` applies.
@@ -57,7 +60,7 @@ pub fn complete(spec: &ClusterSpec) -> Result<Vec<Rendered>, Error> {
     let complete = |component: &Component| -> Result<Rendered, Error> {
         let secret = secrets::object(component)?.as_ref().map(Value::to_string);
         let digest = secret.as_ref().map(|json| sha256(json)[..16].to_owned()).unwrap_or_default();
-        let mut rendered = with_downloads(filled(component, Some(spec), &digest), component)?;
+        let mut rendered = with_downloads(filled(component, Some(spec), &digest), component, spec)?;
         rendered.files.extend(secret.map(|json| (format!("{}/{SECRET}", component.name), json)));
         Ok(rendered)
     };

@@ -10,9 +10,13 @@ use crate::{
         kubernetes::{release::Release, version::KubeVersion},
         run::plan::Plan,
         spec::cluster::ClusterSpec,
-        state::rolling::{MaxUnavailable, RollTerms},
+        state::{
+            observe::Observation,
+            rolling::{MaxUnavailable, RollTerms},
+        },
     },
     plan::upgrade::{self, Target},
+    platform::components::accepts_published_definitions,
 };
 
 /// The operator's options for an upgrade.
@@ -32,7 +36,9 @@ impl Upgrade {
         let survey = means.desired(spec.clone()).observe(Connections::new(), Keep::ControlPlanes).await;
         let live = survey.cluster.live();
         let now = live.and_then(|live| upgrade::running(spec, live)).unwrap_or(spec.kubernetes());
-        let way = upgrade::way(now, self.to.as_ref().map_or_else(|| spec.release.clone(), |to| to.release(now)))?;
+        let to = self.to.clone().unwrap_or_else(|| Target::Exactly(spec.release.clone()));
+        let nodes: Vec<_> = survey.observations.values().filter_map(Observation::seen).collect();
+        let way = upgrade::installable_way(spec, &nodes, now, &to)?;
         let usual = usual_seconds(spec, self.terms.max_unavailable);
         if let [_, .., last] = &way[..] {
             if session.expect.is_some() {
@@ -76,6 +82,13 @@ impl Upgrade {
             }
             // The first question was about the whole way.
             session = session.approved();
+        }
+        let accepts_more = !accepts_published_definitions(now)
+            && way.iter().any(|release| accepts_published_definitions(release.kubernetes));
+        if accepts_more && spec.components.iter().any(|component| !component.downloads.is_empty()) {
+            session.say(
+                "Now run `kbootstrap up`: it adds any parts of your components that Kubernetes 1.30 couldn't use.",
+            );
         }
         Ok(ExitStatus::Done)
     }

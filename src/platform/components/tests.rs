@@ -15,8 +15,12 @@ const FOR_SSH: [&str; 2] = ["key-file", "known-hosts-file"];
 const EVERYTHING: &str = include_str!("everything.toml");
 
 fn spec(platform: &str) -> ClusterSpec {
+    spec_of("1.30.3", platform)
+}
+
+fn spec_of(kubernetes: &str, platform: &str) -> ClusterSpec {
     let text = format!(
-        "[cluster]\nname = 'a'\nkubernetes = '1.32.13'\n[[node]]\nname = 'a'\naddress = '10.0.0.1'\nrole = 'control-plane'\n\
+        "[cluster]\nname = 'a'\nkubernetes = '{kubernetes}'\n[[node]]\nname = 'a'\naddress = '10.0.0.1'\nrole = 'control-plane'\n\
          [platform]\n{platform}"
     );
     parse("x.toml", &text, &Places::default()).unwrap_or_else(|problems| panic!("{}", problems.render(false)))
@@ -319,4 +323,14 @@ fn a_new_key_restarts_dns() {
     assert_eq!(pod("hunter2"), pod("hunter2\n"));
     assert_ne!(pod("hunter2"), pod("hunter3"));
     assert!(!pod("hunter2").contains("hunter2"));
+}
+
+#[test]
+fn every_component_is_valid_on_every_version_with_both_runtimes() {
+    for minor in 30..=37 {
+        for runtime in ["containerd", "docker"] {
+            let spec = spec_of(&format!("1.{minor}"), &EVERYTHING.replace("docker", runtime));
+            assert_eq!(sets(&spec).len(), catalogue::all().len(), "1.{minor} with {runtime}");
+        }
+    }
 }

@@ -16,7 +16,7 @@ use crate::{
         state::live::Live,
         value::hex::sha256,
     },
-    render::{self, extra_args, security::KUBELET_KEYS, static_pods::Component},
+    render::{self, extra_args, image_cleanup, security::KUBELET_KEYS, static_pods::Component},
     step::op,
 };
 
@@ -74,10 +74,11 @@ fn apply(what: &str, objects: &[Value]) -> Op {
     op::cluster("cluster.apply", what, call, 60)
 }
 
-/// kubelet's wanted configuration. What only another security profile sets is `null`, and gets removed.
+/// kubelet's wanted configuration. What only another security profile sets is `null`, and gets removed. So is a
+/// threshold for images that isn't wanted any more, because it could contradict the other threshold.
 pub fn kubelet(spec: &ClusterSpec) -> Value {
     let mut wanted = render::kubeadm::kubelet(spec);
-    for key in KUBELET_KEYS {
+    for key in KUBELET_KEYS.into_iter().chain(image_cleanup::KEYS) {
         if wanted.get(key).is_none() {
             wanted[key] = Value::Null;
         }
@@ -318,6 +319,29 @@ mod tests {
         let crate::model::run::op::Work::Cluster(ClusterOp::Apply { yaml, .. }) = &roll.ops[0].work else { panic!() };
         assert!(yaml.contains("clusterDNS") && yaml.contains("maxPods: 200"), "{yaml}");
         assert!(yaml.contains("kind: DaemonSet"), "kube-proxy reads its configuration only at startup");
+    }
+
+    /// The kubelet's defaults are 85 and 80, and it doesn't start unless the first is greater.
+    #[test]
+    fn thresholds_for_images_fit_every_override() {
+        let high = "imageGCHighThresholdPercent";
+        let low = "imageGCLowThresholdPercent";
+        let mut spec = world().spec;
+        let stored = render::kubeadm::kubelet(&spec);
+        for (overrides, expected) in [
+            (json!({}), json!([75, 70])),
+            (json!({high: 100}), json!([100, null])),
+            (json!({high: 60}), json!([60, 55])),
+            (json!({low: 78}), json!([null, 78])),
+            (json!({low: 97}), json!([100, 97])),
+            (json!({high: 50, low: 20}), json!([50, 20])),
+        ] {
+            spec.overrides.kubelet = overrides.as_object().unwrap().clone();
+            let of_new_cluster = render::kubeadm::kubelet(&spec);
+            let of_running_cluster = merged(&stored, &kubelet(&spec));
+            assert_eq!(json!([of_new_cluster[high], of_new_cluster[low]]), expected);
+            assert_eq!(of_running_cluster, of_new_cluster);
+        }
     }
 
     #[test]

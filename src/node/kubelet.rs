@@ -144,6 +144,7 @@ mod tests {
             "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration",
             "cgroupDriver": "systemd", "rotateCertificates": true, "clusterDNS": ["10.96.0.10"], "syncFrequency": "0s",
             "authentication": {"anonymous": {"enabled": false}}, "authorization": {"mode": "Webhook"},
+            "imageGCHighThresholdPercent": 75, "imageGCLowThresholdPercent": 70,
         });
         world.file(CONFIG, &render::document(&config));
         world.file(FLAGS, ENV);

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
-use super::{extra_args, merge::merge, security, taints, yaml};
+use super::{extra_args, image_cleanup, merge::merge, security, taints, yaml};
 use crate::model::kubernetes::version::KubeadmApi;
 use crate::model::run::op::NodeTaint;
 use crate::model::spec::cluster::{API_SERVER_PORT, ClusterSpec, EndpointKind};
@@ -155,6 +155,7 @@ pub fn kubelet(spec: &ClusterSpec) -> Value {
         "authorization": {"mode": "Webhook"},
     });
     merge(&mut config, &security::kubelet(spec));
+    merge(&mut config, &image_cleanup::thresholds(&theirs));
     component(config, &theirs)
 }
 

@@ -16,6 +16,7 @@ pub mod extra_args;
 pub mod firewall;
 pub mod hosts;
 pub mod identity;
+pub(crate) mod image_cleanup;
 pub mod images;
 pub mod kernel;
 pub mod kubeadm;

@@ -9,7 +9,7 @@ use crate::{
     model::{
         kubernetes::version::KubeadmApi,
         spec::{
-            cluster::{ClusterSpec, NodeMask},
+            cluster::{ClusterSpec, NodeMask, RuntimeKind},
             encryption,
             etcd::EtcdLayout,
             node::NodeSpec,
@@ -85,11 +85,30 @@ pub fn cluster(spec: &ClusterSpec) -> Value {
     api_server.extend(security::api_server(spec));
     add_args(&mut config, "apiServer", &api_server);
     security::keep_admission_plugins(spec, &mut config["apiServer"]["extraArgs"]);
+    keep_exec_working_with_docker(spec, &mut config["apiServer"]["extraArgs"]);
     add_volumes(&mut config["apiServer"], security::volumes(spec));
     add_args(&mut config, "controllerManager", &controller_manager_args(spec));
     add_args(&mut config, "scheduler", &security::scheduler(spec));
     extra_args::convert(&mut config, api);
     config
+}
+
+/// From 1.36, API servers pass WebSockets on to the kubelet. The kubelet then takes cri-dockerd's URLs, which have no scheme, for
+/// HTTPS, and `kubectl exec` fails (Mirantis/cri-dockerd#569). This turns that feature off, unless the user has set it.
+fn keep_exec_working_with_docker(spec: &ClusterSpec, flags: &mut Value) {
+    const GATE: &str = "ExtendWebSocketsToKubelet";
+    let has_docker = spec.nodes.iter().any(|node| spec.runtime_of(node) == RuntimeKind::Docker);
+    // An API server doesn't start with a gate that is locked, so check this one before you add a version.
+    if !has_docker || !(36..=37).contains(&spec.kubernetes().minor()) {
+        return;
+    }
+    *flags = extra_args::add_below(Some(flags), &[("feature-gates", String::new())]);
+    for flag in flags.as_array_mut().into_iter().flatten().filter(|flag| flag["name"] == "feature-gates") {
+        let gates = flag["value"].as_str().unwrap_or_default();
+        if !gates.contains(GATE) {
+            flag["value"] = format!("{GATE}=false,{gates}").trim_end_matches(',').into();
+        }
+    }
 }
 
 /// An etcd that kubeadm doesn't run. As with static pods, each API server uses the member on its own machine, so API servers

@@ -84,3 +84,23 @@ fn a_taint_with_the_value_on_stays_text() {
     let text = join(&spec, &spec.nodes[4], PLAIN);
     assert!(text.contains("    value: 'on'\n"), "{text}");
 }
+
+#[test]
+fn websockets_end_at_the_api_server_with_docker() {
+    let gates = |kubernetes: &str, runtime: &str, flags: &str| {
+        let inventory = format!(
+            "cluster = {{ name = 'a', kubernetes = '{kubernetes}' }}\nruntime.kind = '{runtime}'\n\
+             [[node]]\nname = 'a'\naddress = '10.0.0.1'\nrole = 'control-plane'\n\
+             [override.cluster.apiServer.extraArgs]\n{flags}"
+        );
+        let spec = crate::inventory::parse("x.toml", &inventory, &crate::inventory::Places::default()).unwrap();
+        let flags: Value = extra_args::flags(&cluster(&spec)["apiServer"]["extraArgs"]).into_iter().collect();
+        flags["feature-gates"].clone()
+    };
+    assert_eq!(gates("1.35", "docker", ""), Value::Null);
+    assert_eq!(gates("1.36", "containerd", ""), Value::Null);
+    assert_eq!(gates("1.36", "docker", ""), "ExtendWebSocketsToKubelet=false");
+    assert_eq!(gates("1.37", "docker", "feature-gates = 'A=true'"), "ExtendWebSocketsToKubelet=false,A=true");
+    let own_choice = "ExtendWebSocketsToKubelet=true";
+    assert_eq!(gates("1.37", "docker", &format!("feature-gates = '{own_choice}'")), own_choice);
+}

@@ -41,7 +41,7 @@ impl fmt::Display for Opening {
 }
 
 /// The TCP ports of `to` that `from` connects to, with commas between them. Control planes always connect to kubelets, and
-/// metrics-server does so from any node.
+/// Prometheus and metrics-server do so from any node.
 pub fn tcp_ports(spec: &ClusterSpec, from: &NodeSpec, to: &NodeSpec, for_metrics: bool) -> String {
     ports_between(spec, from, to, for_metrics, Witness::Known)
 }

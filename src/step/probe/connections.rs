@@ -3,7 +3,12 @@
 
 use super::{PROBE_S, REMARK};
 use crate::{
-    model::{run::plan::Verdict, spec::node::NodeSpec, state::facts::Firewall},
+    model::{
+        platform::component::MONITORING,
+        run::{op::Op, plan::Verdict},
+        spec::{cluster::KUBELET_PORT, node::NodeSpec},
+        state::facts::Firewall,
+    },
     render::firewall,
     shell,
     step::{Context, op},
@@ -18,29 +23,49 @@ pub fn judge(context: &Context<'_>) -> Verdict {
             format!("remove `manage = true` under [firewall], and run on {}: {commands}", node.name),
         );
     }
-    let target = |other: &NodeSpec| {
-        let facts = context.facts.get(&other.name)?;
-        // A node can join without metrics.
-        let ports = firewall::tcp_ports(spec, node, other, false);
-        // Nodes of a running cluster have already reached each other.
-        let is_new = !context.has_joined() || !facts.kubernetes.has_joined();
+    // Prometheus may run on any node, and reports each node as down whose kubelet it can't reach.
+    let has_monitoring = spec.components.iter().any(|component| component.name.as_str() == MONITORING);
+    let installs_monitoring = has_monitoring
+        && spec.sets.is_some()
+        && context.live().is_some_and(|live| !live.sets.finished.contains(MONITORING));
+    let mut for_joining = Vec::new();
+    let mut for_monitoring = Vec::new();
+    for other in spec.nodes.iter().filter(|other| other.name != node.name) {
+        let Some(facts) = context.facts.get(&other.name) else { continue };
+        let ports = firewall::tcp_ports(spec, node, other, has_monitoring);
         let opens_later = spec.firewall.manage && facts.firewall.is_some();
-        (is_new && !opens_later && !ports.is_empty()).then(|| {
+        if opens_later || ports.is_empty() {
+            continue;
+        }
+        let target = |ports: &str| {
             let advice = advice(context, other, facts.firewall.as_ref());
             format!("{} {ports} {} {advice}", other.node_ip(), other.name)
-        })
-    };
-    let targets: Vec<String> = spec.nodes.iter().filter(|other| other.name != node.name).filter_map(target).collect();
-    if targets.is_empty() {
-        return Verdict::Satisfied;
+        };
+        // Nodes of a running cluster have already reached each other on the ports of Kubernetes.
+        if !context.has_joined() || !facts.kubernetes.has_joined() {
+            for_joining.push(target(&ports));
+        } else if installs_monitoring {
+            for_monitoring.push(target(&KUBELET_PORT.to_string()));
+        }
     }
+    let mut ops = Vec::new();
     // A firewall that wasn't found may also be opened later.
-    let remark = if spec.firewall.manage { REMARK } else { "" };
+    ops.extend(connect(node, &for_joining, if spec.firewall.manage { REMARK } else { "" }));
+    // Missing metrics must not stop the repair of a running cluster.
+    ops.extend(connect(node, &for_monitoring, REMARK));
+    if ops.is_empty() { Verdict::Satisfied } else { Verdict::Probe(ops) }
+}
+
+/// Tests these targets, if there are any. With a `remark`, a blocked port is only a warning.
+fn connect(node: &NodeSpec, targets: &[String], remark: &str) -> Option<Op> {
+    if targets.is_empty() {
+        return None;
+    }
     let script = shell::file(
         include_str!("connections.sh"),
         &[("kb_node", &node.name), ("kb_targets", &targets.join("\n")), ("kb_remark", &remark)],
     );
-    Verdict::Probe(vec![op::node("probe.connections", "connect to the other nodes", script, PROBE_S)])
+    Some(op::node("probe.connections", "connect to the other nodes", script, PROBE_S))
 }
 
 /// The likely cause if this node can't reach another one, and what to do.
@@ -71,6 +96,7 @@ fn advice(context: &Context<'_>, other: &NodeSpec, found: Option<&Firewall>) -> 
 mod tests {
     use super::*;
     use crate::{
+        inventory::{Places, parse},
         model::{run::op::Work, state::facts::Facts},
         step::testing::{World, programs, reason, sh_with},
     };
@@ -140,6 +166,33 @@ mod tests {
         world.facts.insert("cp2".parse().unwrap(), Facts::default());
         let script = script(world.judge("w1", judge));
         assert!(script.contains("10.0.0.12 6443 cp2") && !script.contains("10.0.0.11 "), "{script}");
+    }
+
+    fn turn_on_monitoring(world: &mut World) {
+        let inventory = "[cluster]\nname = 'a'\nkubernetes = '1.30.3'\n\
+                         [platform]\nlocal-storage = true\nmonitoring = true\n\
+                         [[node]]\nname = 'a'\naddress = '10.0.0.1'\nrole = 'control-plane'";
+        world.spec.components = parse("x.toml", inventory, &Places::default()).unwrap().components;
+        world.spec.sets = Some(Vec::new().into());
+    }
+
+    #[test]
+    fn with_monitoring_new_workers_must_reach_kubelets() {
+        let mut world = world(None);
+        turn_on_monitoring(&mut world);
+        let error = silence(&world).unwrap_err();
+        assert!(error.starts_with("w1 can't reach cp1 (10.0.0.11) on TCP port 6443,10250: "), "{error}");
+    }
+
+    #[test]
+    fn a_running_cluster_gets_a_warning_when_monitoring_is_installed() {
+        let mut world = World::live("w1");
+        world.facts.insert("cp1".parse().unwrap(), world.seen.facts.clone());
+        turn_on_monitoring(&mut world);
+        let warning = silence(&world).unwrap();
+        assert!(warning.contains("w1 can't reach cp1 (10.0.0.11) on TCP port 10250: "), "{warning}");
+        world.live_mut().sets.finished.insert(MONITORING.to_owned());
+        assert!(matches!(world.judge("w1", judge), Verdict::Satisfied));
     }
 
     #[test]

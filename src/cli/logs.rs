@@ -8,7 +8,10 @@ use crate::{
     engine::Failure,
     error::{Error, ExitStatus},
     model::platform::server::{LogRow, Server},
-    platform::servers::{HttpError, logs::Search},
+    platform::servers::{
+        HttpError,
+        logs::{self, Search},
+    },
     ui::{self, print},
 };
 
@@ -50,7 +53,17 @@ impl Logs {
         let tunnel = servers::tunnel(&access, Server::VICTORIA_LOGS, &replica);
         let query = &self.query.join(" ");
         let search = Search { query, since: self.since.as_deref(), limit: self.limit, follow: self.follow };
+        let is_full = logs::is_full(&tunnel).await;
         let mut rows = search.start(&tunnel).await.map_err(failed)?;
+        match is_full {
+            Ok(false) => {}
+            Ok(true) => output.warn(&format!(
+                "new lines are missing: VictoriaLogs on {} has too little disk space. A local volume needs 4 GiB free \
+                 on that node; for another volume, raise `disk-gib` under [platform.logs]",
+                replica.node
+            )),
+            Err(why) => output.warn(&format!("can't check whether VictoriaLogs accepts new lines: {why}")),
+        }
         let (mut kept, mut count) = (Vec::new(), 0);
         while let Some(next) = rows.next().await.map_err(failed)? {
             count += next.len();

@@ -1,7 +1,7 @@
 //! The components `monitoring` and `logs`, with their real programs. The checks of logs are in [`logs`].
 
 mod logs;
-mod outside;
+pub(crate) mod outside;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -151,6 +151,15 @@ fn stale_logs_come_with_a_warning(lab: &Lab) {
     until("logs warns", MINUTES, warns);
     lab.root(&node, "systemctl start kubelet");
     until("the warning ends", MINUTES, || !warns());
+
+    // With 3 GiB left, the store refuses new lines, but the lab's kubelets evict nothing yet.
+    let is_full = || lab.kb("logs mallory").stderr.contains(&format!("on {node} has too little disk space"));
+    assert!(!is_full());
+    let size = "$(($(df --output=avail -BM /var/lib/local-storage | tr -dc 0-9) - 3072))M";
+    lab.root(&node, &format!("fallocate -l {size} /var/lib/local-storage/filler"));
+    until("logs warns of the disk", MINUTES, is_full);
+    lab.root(&node, "rm /var/lib/local-storage/filler");
+    until("the store has space again", MINUTES, || !is_full());
 }
 
 fn faults_fire_and_resolve(lab: &Lab, outside: &Outside) {

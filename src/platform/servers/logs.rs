@@ -1,6 +1,7 @@
 //! Searches in VictoriaLogs.
 
 use std::io::{self, Read, Seek, Write};
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures::stream::{BoxStream, StreamExt, TryStreamExt};
@@ -39,6 +40,24 @@ impl Search<'_> {
         let path = if self.follow { "/select/logsql/tail" } else { "/select/logsql/query" };
         let body = pieces(http::get(tunnel, path, &query).await?);
         Ok(Rows { body: if self.follow { body } else { saved(body).await? }, rest: Vec::new() })
+    }
+}
+
+/// Whether VictoriaLogs refuses new lines because its disk is too full. Its pod stays ready then.
+pub(crate) async fn is_full(tunnel: &Tunnel) -> Result<bool, HttpError> {
+    const WITHIN: Duration = Duration::from_secs(10);
+    let request = async { http::whole(http::get(tunnel, "/metrics", &[]).await?).await };
+    let metrics = tokio::time::timeout(WITHIN, request).await.map_err(|_| HttpError::Timeout(WITHIN))??;
+    is_read_only(&String::from_utf8_lossy(&metrics))
+}
+
+fn is_read_only(metrics: &str) -> Result<bool, HttpError> {
+    const METRIC: &str = "vl_storage_is_read_only";
+    let line = metrics.lines().find(|line| line.split(['{', ' ']).next() == Some(METRIC));
+    match line.and_then(|line| line.rsplit(' ').next()) {
+        Some("0") => Ok(false),
+        Some("1") => Ok(true),
+        _ => Err(HttpError::Unreadable(format!("it has no value for {METRIC}"))),
     }
 }
 
@@ -96,6 +115,14 @@ fn take_rows(bytes: &mut Vec<u8>) -> Result<Vec<LogRow>, HttpError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_metric_tells_whether_the_store_is_full() {
+        let metrics = |value| format!("vl_partitions 1\nvl_storage_is_read_only{{path=\"/data\"}} {value}\n");
+        assert!(is_read_only(&metrics(1)).unwrap());
+        assert!(!is_read_only(&metrics(0)).unwrap());
+        assert!(is_read_only("vl_partitions 0\n").is_err());
+    }
 
     #[test]
     fn rows_may_arrive_in_pieces() {

@@ -123,8 +123,8 @@ exporters:
       sizer: bytes
       queue_size: << buffer_mib * 1048576 >>
       num_consumers: 4
-      # Dynatrace refuses requests of more than 10 MB.
-      batch: {sizer: bytes, min_size: 1, max_size: 4194304, flush_timeout: 1s}
+      # Dynatrace documents two limits for a request: 2 MB and 10 MB.
+      batch: {sizer: bytes, min_size: 1, max_size: 1900000, flush_timeout: 1s}
   <% endif %>
 extensions:
   file_storage:

@@ -1,12 +1,12 @@
-//! Renders a chart with Helm 3 or 4. Helm never connects to the cluster.
+//! Renders a chart with Helm 3.6 or newer. Helm never connects to the cluster.
 
 use std::fs::{self, Permissions};
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{self, Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 
-use super::output;
+use super::{complaint, output};
 use crate::input;
 use crate::model::platform::chart::{Chart, Origin, Published, Rendering, Values};
 use crate::model::{
@@ -49,21 +49,42 @@ fn local(chart: &Path) -> Result<PathBuf, Invalid> {
 
 /// A version is downloaded once, so that `up` applies what `plan` has shown, and a repair doesn't depend on the repository.
 fn cached(chart: &Published) -> Result<PathBuf, Invalid> {
-    let (file, (reference, url)) = (archive(chart)?, chart.reference());
+    let file = archive(chart)?;
     let folder = file.parent().expect("it's in the cache");
     if file.is_file() {
         return Ok(file);
     }
     let partial = fs::create_dir_all(folder).and_then(|()| tempfile::tempdir_in(folder)).map_err(unwritable)?;
-    let mut helm = Command::new("helm");
-    helm.args(["pull", &reference, "--version", chart.version.as_str()]).args(url.map(|url| format!("--repo={url}")));
     let hint =
         "check its name and version. Without access to it, run `helm pull` elsewhere, and set `chart` to that file";
-    output(helm.current_dir(partial.path())).map_err(|why| failed("pull", &why, hint))?;
+    output(pull(chart).current_dir(partial.path())).map_err(|why| failed("pull", &why, hint))?;
     let saved = fs::read_dir(partial.path()).map_err(unwritable)?.flatten().next();
     let saved = saved.ok_or_else(|| Invalid::new("`helm pull` has saved no file").hint(hint))?;
     fs::rename(saved.path(), &file).map_err(unwritable)?;
     Ok(file)
+}
+
+/// Downloads a chart even if it's in the cache. A copy that is there stays, because a plan may have shown it.
+pub(crate) async fn download_again(chart: &Published) -> io::Result<()> {
+    let file = archive(chart).map_err(io::Error::other)?;
+    let folder = file.parent().expect("it's in the cache");
+    let partial = fs::create_dir_all(folder).and_then(|()| tempfile::tempdir_in(folder)).map_err(io::Error::other)?;
+    let mut helm = tokio::process::Command::from(pull(chart));
+    let ended = helm.current_dir(partial.path()).stdin(Stdio::null()).kill_on_drop(true).output().await?;
+    if !ended.status.success() {
+        return Err(complaint(&ended.stderr, ended.status));
+    }
+    let saved = fs::read_dir(partial.path())?.flatten().next();
+    let saved = saved.ok_or_else(|| io::Error::other("it has saved no file"))?;
+    if file.is_file() { Ok(()) } else { fs::rename(saved.path(), &file) }
+}
+
+/// The command that downloads a chart into its current folder.
+fn pull(chart: &Published) -> Command {
+    let (reference, url) = chart.reference();
+    let mut helm = Command::new("helm");
+    helm.args(["pull", &reference, "--version", chart.version.as_str()]).args(url.map(|url| format!("--repo={url}")));
+    helm
 }
 
 /// Where the download of a chart is kept.
@@ -102,7 +123,7 @@ fn text(values: &Values) -> Result<String, Invalid> {
 fn failed(command: &str, why: &io::Error, hint: &str) -> Invalid {
     if why.kind() == ErrorKind::NotFound {
         return Invalid::new("this chart needs Helm, which isn't installed")
-            .hint("install Helm 3 or 4: https://helm.sh");
+            .hint("install Helm 3.6 or newer: https://helm.sh");
     }
     let why = why.to_string();
     // kbootstrap has no flag `--debug`.

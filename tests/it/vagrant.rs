@@ -121,11 +121,13 @@ fn down_deletes_only_the_vms_of_the_cluster() {
 const PRINT_BOX: &str = r#"
 class Vagrant
   def self.configure(_) = yield(new)
-  def box=(name); puts name; end
-  def box_url=(url); puts url; end
+  def box=(name); $box = name; end
+  def box_url=(url); $url = url; end
+  def provider(name); yield(self, self) if name == ENV.fetch("TEST_PROVIDER", "virtualbox"); end
   def method_missing(*) = self
 end
 load ARGV[0]
+puts [$box, $url].compact
 "#;
 
 #[test]
@@ -137,7 +139,9 @@ fn the_vagrantfile_takes_a_box_by_name_or_url() {
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8(output.stdout).unwrap()
     };
-    assert_eq!(settings(&[]), "bento/ubuntu-24.04\n");
+    assert!(settings(&[]).starts_with("ubuntu/jammy64\nhttps://cloud-images.ubuntu.com/"));
+    assert_eq!(settings(&[("TEST_PROVIDER", "libvirt")]), "bento/ubuntu-24.04\n");
+    assert_eq!(settings(&[("BOX", "a/b")]), "a/b\n");
     assert_eq!(settings(&[("BOX", "a/b"), ("BOX_URL", "file:///a.json")]), "a/b\nfile:///a.json\n");
     let [one, other] = ["file:///a.box", "file:///b.box"].map(|url| settings(&[("BOX_URL", url)]));
     assert!(one.starts_with("kbootstrap-") && one.ends_with("\nfile:///a.box\n"), "{one}");

@@ -52,7 +52,7 @@ pub fn judge(context: &Context<'_>) -> Verdict {
     // Only one node, because two that create the repository at once would damage it.
     let is_first = context.spec.control_planes().next().is_some_and(|first| first.name == context.node.name);
     if is_new && is_first && wanted.digests.iter().all(Option::is_some) {
-        keys.insert(0, op::change(Vec::new(), vec![open(&restic)]));
+        keys.insert(0, op::change(Vec::new(), vec![open(&restic, needs_old_format(context))]));
     }
     let files = [
         own_file(RESTIC_PATH, restic, Mode::of(0o700)),
@@ -63,10 +63,16 @@ pub fn judge(context: &Context<'_>) -> Verdict {
     BACKUPS.install(&wanted.schedule, keys, &files, context)
 }
 
+/// Ubuntu 22.04 has restic 0.12, which can't open the format that later versions create by default.
+fn needs_old_format(context: &Context<'_>) -> bool {
+    context.facts.values().any(|facts| facts.os.id == "ubuntu" && facts.os.version == "22.04")
+}
+
 /// Tries the new keys before they replace the old ones. `/run` may not allow programs, so the draft is elsewhere.
-fn open(restic: &str) -> Op {
+fn open(restic: &str, old_format: bool) -> Op {
     let draft = format!("{RESTIC_PATH}.new");
-    let script = volumes::functions(&draft) + &shell::file(include_str!("volumes/open.sh"), &[("kb_program", &restic)]);
+    let open = shell::file(include_str!("volumes/open.sh"), &[("kb_program", &restic), ("kb_old_format", &old_format)]);
+    let script = volumes::functions(&draft) + &open;
     op::node_with("volumes.open", "open or create the repository", script, OPEN_S, vec![Late::VolumeKeys])
 }
 
@@ -92,8 +98,24 @@ mod tests {
     use crate::{
         model::state::observe::FileSeen,
         render::volumes::tests::spec,
-        step::testing::{World, change, kinds, reason},
+        step::testing::{World, change, kinds, reason, script},
     };
+
+    #[test]
+    fn one_node_with_ubuntu_22_04_needs_the_old_format() {
+        let mut world = World::live("cp1");
+        world.spec.backup = spec().backup;
+        world.spec.backup.volumes.as_mut().unwrap().digests = [Some("1".into()), Some("2".into())];
+        for path in [BACKUPS.files, BACKUPS.keys].concat() {
+            world.seen.files.insert(path.into(), FileSeen::Absent);
+        }
+        for (version, expected) in [("24.04", "kb_old_format=false"), ("22.04", "kb_old_format=true")] {
+            let os = &mut world.facts.entry("w1".parse().unwrap()).or_default().os;
+            os.id = "ubuntu".to_owned();
+            os.version = version.to_owned();
+            assert!(script(&change(world.judge("cp1", judge)), 1).contains(expected), "{version}");
+        }
+    }
 
     #[test]
     fn one_node_tries_the_keys_before_it_stores_them() {

@@ -1,4 +1,4 @@
-# Opens the repository with the new settings and keys, or creates it.
+# Opens the repository with the new settings and keys, or creates it: in the old format, if $kb_old_format is true.
 trap 'rm -f "$kb_restic"' EXIT
 kb_write "$kb_restic" 700 root:root printf %s "$kb_program"
 export KB_KEYS="$KB_IN/volumes"

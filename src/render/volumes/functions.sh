@@ -3,10 +3,19 @@
 kb_open() {
   kb_answer=$(timeout 60 "$kb_restic" cat config --no-lock 2>&1) && return
   case $?:$kb_answer in
-    10:* | *'open config file'*'specified key does not exist'*) timeout 120 "$kb_restic" init > /dev/null && return ;;
+    10:* | *'open config file'*'specified key does not exist'*) kb_create && return ;;
   esac
   printf "can't open the repository: %s\n" "$(printf '%s\n' "${kb_answer:-no answer within a minute}" | head -n 2)" >&2
   return 1
+}
+
+# kb_create: creates the repository. A restic that has no option for the format only knows the old one.
+kb_create() {
+  if [ "${kb_old_format-}" = true ] && "$kb_restic" init --help | grep -q -e --repository-version; then
+    timeout 120 "$kb_restic" init --repository-version 1 > /dev/null
+  else
+    timeout 120 "$kb_restic" init > /dev/null
+  fi
 }
 
 # kb_unlocked ARGUMENT…: runs restic, with its output in $kb_answer and its exit status in $kb_status. Fails only if the

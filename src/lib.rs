@@ -32,6 +32,7 @@
 //! | --- | --- | --- |
 //! | up, plan | `cli/up.rs`, `cli/plan.rs`, `engine/workflows/up.rs` | `plan/build.rs`, `playbooks/up.toml`, `node/init.rs`, `node/join.rs`, `node/promote.rs` |
 //! | preflight | `cli/preflight.rs`, `engine/preflight.rs` | `step/assert/`, `step/probe.rs` |
+//! | check --online | `cli/check/online.rs`, `platform/online.rs` | `platform/artifacts/needed.rs`, `platform/online/` |
 //! | init, imports | `cli/init.rs` | `inventory/new.rs`, `inventory/import/` |
 //! | SSH, ssh, exec | `cli/ssh.rs`, `cli/exec.rs` | `model/connection/`, `inventory/ssh_config.rs`, `transport/ssh/` |
 //! | kubeconfig | `cli/kubeconfig.rs` | `api/credentials/` |

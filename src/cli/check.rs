@@ -1,5 +1,6 @@
-//! `kbootstrap check`: validates an inventory offline.
+//! `kbootstrap check`: validates an inventory.
 
+mod online;
 mod summary;
 
 use std::collections::BTreeSet;
@@ -11,17 +12,20 @@ use super::{Format, Inventory, Output};
 use crate::engine::Failure;
 use crate::error::ExitStatus;
 use crate::facts::openpgp::PublicKey;
-use crate::inventory::{self, Count, Refusal};
+use crate::inventory::{self, Count};
 use crate::model::platform::manifest::Entry;
 use crate::model::spec::cluster::{ClusterSpec, RuntimeKind};
 use crate::platform::programs::{Installed, needs_download};
 use crate::platform::{components, manifests};
-use crate::ui::json::check::Document;
+use crate::ui::{self, json::check::Document};
 
-/// Check an inventory offline
+/// Check an inventory, and with --online its downloads
 ///
 /// Shows the cluster that the inventory describes, without connecting to any machine. If there are problems, it lists all of
 /// them, each with its line and a hint, and the exit status is 2.
+///
+/// With `--online`, it also asks the servers for everything that the inventory downloads. The exit status is 1 if something is
+/// missing or wrong, and otherwise 4 if something is unknown, such as after a timeout or a rate limit.
 ///
 /// To check an inventory from standard input, pass `-`.
 #[derive(Debug, clap::Args)]
@@ -29,6 +33,9 @@ use crate::ui::json::check::Document;
 pub struct Check {
     #[command(flatten)]
     inventory: Inventory,
+
+    #[command(flatten)]
+    online: online::Online,
 }
 
 impl Check {
@@ -38,36 +45,41 @@ impl Check {
     /// The inventory can't be read or has problems: exit status 2. With `--output json`, the problems are printed to standard
     /// output instead, with the same status.
     pub fn run(&self, output: &Output) -> Result<ExitStatus, Failure> {
-        let (path, home) = (self.inventory.file()?, std::env::home_dir());
-        let loaded = match path.to_str() {
-            Some("-") => inventory::load_stream("standard input", std::io::stdin(), home),
-            _ => inventory::load(path, home.as_deref(), Count::Odd),
-        };
-        let spec = match loaded {
-            Ok(spec) => {
-                let is_here =
-                    |it: &&Entry| it.source.paths().iter().all(|path| path.exists()) && !needs_download(&it.source);
-                let here: Vec<Entry> = spec.manifests.iter().filter(is_here).cloned().collect();
-                let own: Vec<_> = spec.components.iter().map(|it| components::render(it, Some(&spec))).collect();
-                let sets = manifests::read(&own, &here, spec.release.kubernetes, &Installed);
-                sets.map(|sets| ([warnings(&spec), manifests::warnings(&sets)].concat(), spec))
+        match self.check(output) {
+            Err(Failure::Problems(problems)) if output.format() == Format::Json => {
+                output.document(&Document::unsound(&problems))?;
+                Ok(ExitStatus::Usage)
             }
-            Err(Refusal::Invalid(problems)) => Err(vec![*problems]),
-            Err(refusal) => return Err(refusal.into()),
+            result => result,
+        }
+    }
+
+    fn check(&self, output: &Output) -> Result<ExitStatus, Failure> {
+        let path = self.inventory.file()?;
+        let home = std::env::home_dir();
+        let spec = match path.to_str() {
+            Some("-") => inventory::load_stream("standard input", std::io::stdin(), home)?,
+            _ => inventory::load(path, home.as_deref(), Count::Odd)?,
         };
-        match (spec, output.format()) {
-            (Ok((warnings, spec)), Format::Human) => {
+        let is_here =
+            |entry: &&Entry| entry.source.paths().iter().all(|path| path.exists()) && !needs_download(&entry.source);
+        let here: Vec<Entry> = spec.manifests.iter().filter(is_here).cloned().collect();
+        let own: Vec<_> = spec.components.iter().map(|component| components::render(component, Some(&spec))).collect();
+        let sets = manifests::read(&own, &here, spec.release.kubernetes, &Installed).map_err(Failure::Problems)?;
+        let of_manifests = manifests::warnings(&sets);
+        let report = self.online.run(&spec, sets, output)?;
+        let warnings = [warnings(&spec), of_manifests].concat();
+        match output.format() {
+            Format::Json => output.document(&Document::sound(&spec, warnings).with_online(report.as_ref()))?,
+            Format::Human => {
                 output.result(&summary::of(&spec, output.paint()))?;
                 warnings.iter().for_each(|warning| output.warn(warning));
+                if let Some(report) = &report {
+                    output.result(&ui::online(report, output.is_verbose(), output.paint()))?;
+                }
             }
-            (Ok((warnings, spec)), Format::Json) => output.document(&Document::sound(&spec, warnings))?,
-            (Err(problems), Format::Json) => {
-                output.document(&Document::unsound(&problems))?;
-                return Ok(ExitStatus::Usage);
-            }
-            (Err(problems), Format::Human) => return Err(Failure::Problems(problems)),
         }
-        Ok(ExitStatus::Done)
+        Ok(report.as_ref().map_or(ExitStatus::Done, online::exit_status))
     }
 }
 

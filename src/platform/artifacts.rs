@@ -1,9 +1,13 @@
-//! One list of the images and files that kbootstrap downloads for a cluster, apart from packages.
+//! The images and files for a cluster with any of the components. `needed.rs` has only those that an inventory uses.
+
+pub(crate) mod needed;
 
 use std::collections::BTreeSet;
 
 use crate::inventory::catalogue;
+use crate::model::kubernetes::files::{self, ARCHITECTURES, ReleaseFile};
 use crate::model::spec::cluster::{ClusterSpec, NodeSpec, Role, RuntimeKind};
+use crate::model::value::package::Source;
 use crate::model::{kubernetes::release::Release, platform::component::Download, value::image::ImageRef};
 use crate::render::{images, network};
 
@@ -21,27 +25,44 @@ pub fn of(spec: Option<ClusterSpec>) -> Artifacts {
         let node = NodeSpec::new("a".parse().expect("a name"), [10, 0, 0, 1].into(), Role::ControlPlane);
         ClusterSpec::new("a".parse().expect("a name"), Release::latest(), vec![node])
     });
-    let of_nodes = spec.nodes.iter().flat_map(|node| images::of(spec, node));
-    let of_cluster = images::addons(spec).into_iter().chain(network::images(spec)).chain([images::health_check(spec)]);
-    let of_components = catalogue::all().iter().flat_map(|offer| offer.images.clone());
-    Artifacts {
-        images: of_nodes.chain(of_cluster).chain(of_components).collect(),
-        downloads: catalogue::all().iter().flat_map(|offer| offer.downloads.clone()).chain(cri_dockerd(spec)).collect(),
+    let mut images = cluster_images(spec);
+    images.extend(catalogue::all().iter().flat_map(|offer| offer.images.clone()));
+    let mut downloads: Vec<Download> = catalogue::all().iter().flat_map(|offer| offer.downloads.clone()).collect();
+    let has_docker = spec.nodes.iter().any(|node| spec.runtime_of(node) == RuntimeKind::Docker);
+    if has_docker && spec.runtime.cri_dockerd.is_none() {
+        downloads.extend(ARCHITECTURES.into_iter().filter_map(published_cri_dockerd));
     }
+    for file in release_files(spec) {
+        downloads.extend(file.sha256.map(|sha256| Download { url: file.url, sha256 }));
+    }
+    Artifacts { images, downloads }
+}
+
+/// The release files for all architectures, if the inventory has chosen them as its source.
+pub(crate) fn release_files(spec: &ClusterSpec) -> Vec<ReleaseFile> {
+    if spec.repository.source != Some(Source::Files) {
+        return Vec::new();
+    }
+    ARCHITECTURES.into_iter().flat_map(|arch| files::of(&spec.repository, spec.kubernetes(), arch)).collect()
+}
+
+/// The images of Kubernetes, the pod network and the health check.
+fn cluster_images(spec: &ClusterSpec) -> BTreeSet<ImageRef> {
+    let of_nodes = spec.nodes.iter().flat_map(|node| images::of(spec, node));
+    of_nodes.chain(images::addons(spec)).chain(network::images(spec)).chain([images::health_check(spec)]).collect()
 }
 
 /// Nodes with Docker download it, unless the inventory has its own. A test compares this with the playbook.
-fn cri_dockerd(spec: &ClusterSpec) -> Vec<Download> {
-    let is_needed = spec.nodes.iter().any(|node| spec.runtime_of(node) == RuntimeKind::Docker);
-    let download = |(arch, sha256): (&str, &str)| Download {
+fn published_cri_dockerd(arch: &str) -> Option<Download> {
+    let sha256 = match arch {
+        "amd64" => "dd4b7f514c248a3aaca398f467430a4c58aae9a77ea8b96a2f5b5d6fba0948d1",
+        "arm64" => "c783a03735887c4a8fc894bd4cf7a1c0defef3ecf50a4d79ff31eed45c26b17e",
+        _ => return None,
+    };
+    Some(Download {
         url: format!("https://github.com/Mirantis/cri-dockerd/releases/download/v0.3.24/cri-dockerd-0.3.24.{arch}.tgz"),
         sha256: sha256.parse().expect("a digest"),
-    };
-    let all = [
-        ("amd64", "dd4b7f514c248a3aaca398f467430a4c58aae9a77ea8b96a2f5b5d6fba0948d1"),
-        ("arm64", "c783a03735887c4a8fc894bd4cf7a1c0defef3ecf50a4d79ff31eed45c26b17e"),
-    ];
-    all.into_iter().filter(|_| is_needed && spec.runtime.cri_dockerd.is_none()).map(download).collect()
+    })
 }
 
 #[cfg(test)]

@@ -7,5 +7,6 @@ mod cache;
 pub mod components;
 mod download;
 pub mod manifests;
+pub(crate) mod online;
 pub mod programs;
 pub mod servers;

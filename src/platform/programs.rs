@@ -7,8 +7,9 @@ pub mod trivy;
 
 use std::io::{self, Read, Seek};
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
 
+pub(crate) use helm::download_again;
 pub use helm::needs_download;
 
 use crate::input;
@@ -64,6 +65,12 @@ fn output(command: &mut Command) -> io::Result<String> {
     let mut said = Vec::new();
     complaints.rewind()?;
     complaints.take(SHOWN).read_to_end(&mut said)?;
-    let said: Vec<String> = String::from_utf8_lossy(&said).lines().map(mask::line).collect();
-    Err(io::Error::other(if said.is_empty() { status.to_string() } else { said.join("; ") }))
+    Err(complaint(&said, status))
+}
+
+/// What a program that has failed wrote to standard error, without secrets.
+fn complaint(said: &[u8], status: ExitStatus) -> io::Error {
+    let said = &said[..said.len().min(SHOWN as usize)];
+    let said: Vec<String> = String::from_utf8_lossy(said).lines().map(mask::line).collect();
+    io::Error::other(if said.is_empty() { status.to_string() } else { said.join("; ") })
 }

@@ -21,7 +21,9 @@ const ROWS: [&[&str]; 13] = [
 ];
 
 /// Crates that only one module may use.
-const ALONE: [(&str, &str); 7] = [
+const ALONE: [(&str, &str); 9] = [
+    ("oci_client", "platform"),
+    ("reqwest", "platform"),
     ("granit_parser", "yaml"),
     ("russh", "transport/ssh"),
     ("indicatif", "ui"),

@@ -23,6 +23,7 @@ mod memory;
 mod never_panics;
 mod node;
 mod one_by_one;
+mod online;
 mod platform;
 mod playbook;
 mod recorder;

@@ -35,6 +35,11 @@ impl Images {
             }
             spec => spec?,
         };
+        if self.downloads || output.format() == Format::Json {
+            for file in spec.iter().flat_map(artifacts::release_files).filter(|file| file.sha256.is_none()) {
+                output.warn(&format!("{} is left out: it has no checksum. See `kbootstrap check --online`", file.url));
+            }
+        }
         let all = artifacts::of(spec);
         let lines: String = match (output.format(), self.downloads) {
             (Format::Json, _) => return output.document(&ui::json::images(&all)),

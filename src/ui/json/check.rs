@@ -7,6 +7,7 @@ use serde::Serialize;
 use crate::diag::{Located, Problems};
 use crate::model::spec::cluster::{ClusterSpec, NodeSpec};
 use crate::model::value::net::HasFamily;
+use crate::platform::online::Report;
 use crate::render::images::etcd_tag;
 
 /// The whole document.
@@ -23,6 +24,9 @@ pub struct Document<'a> {
     problems_left_out: usize,
     /// Possible problems on this machine.
     warnings: Vec<String>,
+    /// The result of `--online`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    online: Option<&'a Report>,
 }
 
 impl<'a> Document<'a> {
@@ -35,7 +39,12 @@ impl<'a> Document<'a> {
             problems: Vec::new(),
             problems_left_out: 0,
             warnings,
+            online: None,
         }
+    }
+
+    pub(crate) fn with_online(self, online: Option<&'a Report>) -> Self {
+        Self { online, ..self }
     }
 
     /// The document of an inventory with problems, or with manifests that have some.
@@ -47,6 +56,7 @@ impl<'a> Document<'a> {
             problems: problems.iter().flat_map(Problems::located).collect(),
             problems_left_out: problems.iter().map(Problems::left_out).sum(),
             warnings: Vec::new(),
+            online: None,
         }
     }
 }

@@ -22,6 +22,12 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+      # Each new version of Rust has new lints, and `lint` allows no warning.
+      - run: |
+          rustup toolchain install "$RUST" --profile minimal --component clippy,rustfmt --no-self-update
+          rustup default "$RUST"
+        env:
+          RUST: 1.95.0
       # As root, because some tests run scripts for nodes.
       - run: sudo env "PATH=$PATH" "HOME=$HOME" tests/run "$TIER"
         env:

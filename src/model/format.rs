@@ -11,7 +11,8 @@ use super::value::invalid::{Invalid, serde_as_text};
 pub const PATH: &str = "/etc/kbootstrap/format.toml";
 
 /// The format of everything that kbootstrap stores on nodes, in the cluster and in backups. Formats 1 and 2 have no record.
-const FORMAT: u32 = 3;
+/// Format 4 has packages from release files.
+const FORMAT: u32 = 4;
 
 /// The content of that file. Later releases may add keys, but must keep these.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

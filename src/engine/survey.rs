@@ -113,6 +113,7 @@ impl Desired {
             }
             spec = plan::layout::settled(&self.spec, &cluster, &observations);
         }
+        plan::signing_keys::share(&spec, &mut observations);
         Survey { spec, observations, cluster, connections, admin_conf }
     }
 

@@ -2,6 +2,7 @@
 //!
 //! Only what the key itself has signed is kept, because a mirror could add a later date.
 
+pub(crate) mod document;
 mod packet;
 mod signature;
 

@@ -190,6 +190,9 @@ fn repository(given: raw::Repository) -> RepositorySpec {
     set(&mut repository.key_fingerprint, given.key_fingerprint);
     repository.key_url = given.key_url.map(|url| url.value);
     repository.key_file = given.key_file.map(|path| KeyFile { content: credentials::signing_key(&path), path });
+    repository.source = given.source.map(|source| source.value);
+    repository.files_url = given.files_url.map(|url| url.value);
+    repository.sha256 = given.sha256;
     repository
 }
 

@@ -39,6 +39,7 @@ use crate::model::value::name::{ClusterName, DnsName, Host, Namespace, NodeName,
 use crate::model::value::net::Cidr;
 use crate::model::value::package::{BaseUrl, KeyFingerprint, KeyUrl, PackageName, PackageVersion};
 use crate::model::value::timeout::Timeout;
+use crate::model::value::{hex, package};
 
 /// A whole inventory.
 #[derive(Debug, Default)]
@@ -139,6 +140,9 @@ pub struct Repository {
     pub key_fingerprint: Option<At<KeyFingerprint>>,
     pub key_url: Option<At<KeyUrl>>,
     pub key_file: Option<PathBuf>,
+    pub(crate) source: Option<At<package::Source>>,
+    pub(crate) files_url: Option<At<BaseUrl>>,
+    pub(crate) sha256: BTreeMap<String, hex::Hex<32>>,
 }
 
 /// `[proxy]`

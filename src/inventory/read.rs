@@ -6,6 +6,7 @@ mod drain;
 mod node;
 mod platform;
 mod pool;
+mod repository;
 mod runtime;
 mod ssh;
 mod tables;
@@ -34,7 +35,7 @@ pub fn inventory(document: &Document<'_>, places: &Places) -> Inventory {
         endpoint: cluster.as_mut().and_then(|table| table.table("endpoint")).map(tables::endpoint).unwrap_or_default(),
         cluster: cluster.map(|table| tables::cluster(table, places)).unwrap_or_default(),
         ssh: root.table("ssh").map(|table| ssh::settings(table, places)).unwrap_or_default(),
-        repository: root.table("repository").map(|table| tables::repository(table, places)).unwrap_or_default(),
+        repository: root.table("repository").map(|table| repository::repository(table, places)).unwrap_or_default(),
         proxy: root.table("proxy").filter(is_filled).map(tables::proxy),
         images: root.table("images").map(|table| tables::images(table, places)).unwrap_or_default(),
         runtime: root.table("runtime").map(|table| runtime::runtime(table, places)).unwrap_or_default(),

@@ -29,7 +29,7 @@ pub mod restore;
 pub mod roll;
 pub mod rotate;
 mod scope;
-mod signing_keys;
+pub(crate) mod signing_keys;
 mod turn;
 pub mod upgrade;
 mod values;

@@ -117,10 +117,12 @@ fn notices(context: &Context<'_>, updates: &Updates) -> Vec<Notice> {
         notice(text, "to update the container runtime, set `version` under [runtime], and run `kbootstrap up`")
     });
     let stale = updates.stale.as_ref().map(|why| {
-        notice(
-            format!("updates may be missing, because a package list is outdated: {why}"),
-            "check apt's sources there",
-        )
+        let hint = if why.contains(context.spec.repository.url.as_str()) {
+            "if its key has expired, `kbootstrap up` renews the key or says what to do"
+        } else {
+            "check apt's sources there"
+        };
+        notice(format!("updates may be missing, because a package list is outdated: {why}"), hint)
     });
     kept.into_iter().chain(stale).collect()
 }

@@ -66,15 +66,7 @@ pub fn packages(name: Name, spec: &ClusterSpec, node: &NodeSpec) -> Vec<Package>
 
 pub fn repository(name: Name, spec: &ClusterSpec) -> Repository {
     match name {
-        Name::KubernetesRepository => Repository {
-            name: "kubernetes".to_owned(),
-            source: render::packages::repository_source(spec),
-            key_urls: spec.repository.key_urls(spec.kubernetes()),
-            search_urls: spec.repository.search_urls(spec.kubernetes()),
-            key_file: spec.repository.key_file.clone(),
-            fingerprint: spec.repository.key_fingerprint.to_string(),
-            proxy: String::new(),
-        },
+        Name::KubernetesRepository => render::packages::repository(spec),
         other => unreachable!("`{}` is not of shape {}", other.as_str(), "repository"),
     }
 }

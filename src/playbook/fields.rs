@@ -13,7 +13,7 @@ use crate::{
         toml::{Table, Value},
     },
     model::{
-        run::step::{Action, Assert, Directory, Package, Repository, Script, ServiceState, Unless},
+        run::step::{Action, Assert, Directory, Package, ReleaseFiles, Repository, Script, ServiceState, Unless},
         value::{
             image::ImageRef,
             invalid::Invalid,
@@ -297,6 +297,8 @@ fn repository(table: &mut Table<'_>, base: Option<&TemplateKind>) -> Option<Temp
         key_file: None,
         fingerprint: fingerprint?,
         proxy: String::new(),
+        known_key: None,
+        release_files: ReleaseFiles::Never,
     };
     Some(TemplateKind::Repository(Given::Literal(repository)))
 }

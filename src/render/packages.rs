@@ -1,8 +1,9 @@
 //! The Debian packages of a node. Their names are the same in Debian 12 and Ubuntu.
 
 use super::HEADER;
-use crate::model::run::step::Package;
+use crate::model::run::step::{Package, ReleaseFiles, Repository};
 use crate::model::spec::cluster::{ClusterSpec, EndpointKind, RuntimeKind, RuntimeSpec};
+use crate::model::value::package::{KEY_OF_2024, Source};
 
 /// Where Ubuntu's needrestart reads additional settings.
 pub const NEEDRESTART_PATH: &str = "/etc/needrestart/conf.d/kbootstrap.conf";
@@ -83,6 +84,30 @@ pub fn time(spec: &ClusterSpec) -> Vec<Package> {
 /// URL and suite of the Kubernetes repository, as written in an apt source line.
 pub fn repository_source(spec: &ClusterSpec) -> String {
     format!("{} /", spec.repository.deb_url(spec.kubernetes()))
+}
+
+/// The name of the Kubernetes repository in the names of its files on nodes.
+pub(crate) const REPOSITORY_NAME: &str = "kubernetes";
+
+/// The Kubernetes repository, without a proxy.
+pub(crate) fn repository(spec: &ClusterSpec) -> Repository {
+    let version = spec.kubernetes();
+    let release_files = match spec.repository.source {
+        Some(Source::Files) => ReleaseFiles::Always,
+        _ if spec.repository.may_use_files() => ReleaseFiles::Fallback(version),
+        _ => ReleaseFiles::Never,
+    };
+    Repository {
+        name: REPOSITORY_NAME.to_owned(),
+        source: repository_source(spec),
+        key_urls: spec.repository.key_urls(version),
+        search_urls: spec.repository.search_urls(version),
+        key_file: spec.repository.key_file.clone(),
+        fingerprint: spec.repository.key_fingerprint.to_string(),
+        proxy: String::new(),
+        known_key: Some(KEY_OF_2024),
+        release_files,
+    }
 }
 
 /// Settings for needrestart. On Ubuntu 24.04 it restarts services after every apt run, also after unattended upgrades. This

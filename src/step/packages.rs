@@ -1,6 +1,6 @@
 //! Debian packages: all packages of a step in one apt transaction.
 
-use super::{Context, apt, diff, op, time};
+use super::{Context, apt, diff, op, repository, time};
 use crate::{
     model::{
         kubernetes::version::KubeVersion,
@@ -61,10 +61,7 @@ pub fn judge_upgrade(wishes: &[PackageWish], context: &Context<'_>) -> Verdict {
                 (None, Some(version)) => diff::value(name, version, shall),
                 (None, None) => format!("+ {name} ({shall})"),
             });
-            install.push(match &package.version {
-                Some(version) => format!("{name}={version}"),
-                None => name.clone(),
-            });
+            install.push(package.clone());
             if seen.version.is_some() {
                 restarts.push(name.as_str());
             }
@@ -83,6 +80,8 @@ pub fn judge_upgrade(wishes: &[PackageWish], context: &Context<'_>) -> Verdict {
         .then(|| format!("changes the version of {} on a node that has joined", restarts.join(", ")));
     let mut ops = Vec::new();
     if !install.is_empty() {
+        let install: Vec<String> =
+            repository::files::with_local_versions(install, context).iter().map(apt_argument).collect();
         let what = format!("install {}", install.join(" "));
         ops.push(op::node(INSTALL, what, install_script(&install, &hold), apt::INSTALL_S));
     } else {
@@ -171,6 +170,13 @@ fn upgrade_of_a_member(wanted: &[(&PackageWish, &PackageSeen)], context: &Contex
         format!("can't change {} on a node that has joined: found {version}, wanted {shall}", package.name),
         hint,
     ))
+}
+
+fn apt_argument(package: &Package) -> String {
+    match &package.version {
+        Some(version) => format!("{}={version}", package.name),
+        None => package.name.clone(),
+    }
 }
 
 fn install_script(install: &[String], hold: &[&str]) -> String {

@@ -7,16 +7,31 @@ pub use disk::{REMARK, begins_member};
 
 use super::{Context, op, repository};
 use crate::{
-    model::run::{plan::Verdict, step::Probe},
+    model::{
+        run::{plan::Verdict, step::Probe},
+        spec::cluster::ClusterSpec,
+    },
     render, shell,
 };
 
 /// Time limit of a probe, enough for slow connections and one retry.
-const PROBE_S: u32 = 120;
+pub(super) const PROBE_S: u32 = 120;
+
+/// Shell text that makes a probe use the same proxy as the steps that follow.
+pub(super) fn proxy(spec: &ClusterSpec) -> String {
+    include_str!("probe/login.sh").to_owned() + &render::proxy::exports(spec)
+}
 
 pub fn judge(probe: &Probe, context: &Context<'_>) -> Verdict {
-    let proxy = include_str!("probe/login.sh").to_owned() + &render::proxy::exports(context.spec);
+    let proxy = proxy(context.spec);
     let (kind, what, script) = match probe {
+        Probe::Repository(_) if repository::uses_files(context.spec, context.seen, context.spec.kubernetes()) => {
+            return match repository::files::needed(context).as_slice() {
+                [] => Verdict::Satisfied,
+                files => Verdict::Probe(vec![repository::files::probe(files, context)]),
+            };
+        }
+        Probe::Repository(repository) if repository::stays_off(repository, context) => return Verdict::Satisfied,
         Probe::Repository(repository) => {
             let index = format!("{}InRelease", repository.url());
             let script = repository::trial(repository, context)

@@ -1,6 +1,8 @@
-//! An apt source and the only key that is trusted for it.
+//! An apt source and the only key that is trusted for it. For Kubernetes, release files can take its place.
 
+pub(crate) mod files;
 mod key;
+mod source;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 
@@ -10,17 +12,21 @@ use crate::{
         kubernetes::version::KubeVersion,
         run::{
             plan::{Notice, Verdict},
-            step::Repository,
+            step::{ReleaseFiles, Repository},
         },
         state::observe::{ContentRead, FileSeen, Read, Seen},
         value::hex::sha256,
     },
-    shell,
+    render, shell,
 };
+pub(crate) use key::share_copies;
 use key::{Copies, day, until};
+pub(crate) use source::uses_files;
 
 /// The functions `kb_explain` and `kb_is_version_3`.
 const EXPLAIN: &str = include_str!("repository/explain.sh");
+/// The function `kb_try_source`.
+const TRY: &str = include_str!("repository/try.sh");
 
 struct Paths {
     list: String,
@@ -44,20 +50,29 @@ fn line(repository: &Repository, paths: &Paths) -> String {
 
 pub fn reads(repository: &Repository) -> Vec<Read> {
     let paths = paths(repository);
+    if repository.release_files == ReleaseFiles::Always {
+        return vec![Read::File { path: paths.list, content: ContentRead::Always }, files::read()];
+    }
     let line = line(repository, &paths);
     let key = key::read(repository, &paths, &line);
-    let line = sha256(line.as_bytes());
     vec![
-        Read::File { path: paths.list, content: ContentRead::Unless(line) },
+        Read::File { path: paths.list, content: ContentRead::Always },
         Read::File { path: paths.keyring, content: ContentRead::Always },
         Read::File { path: paths.stamp, content: ContentRead::Always },
         key,
+        files::read(),
     ]
 }
 
 pub fn judge(repository: &Repository, context: &Context<'_>) -> Verdict {
     let paths = paths(repository);
-    let Some(copies) = Copies::of(repository, &paths, context.seen) else {
+    if source::reason(repository, context.seen).is_some() {
+        return files::judge(&paths, context);
+    }
+    if stays_off(repository, context) {
+        return Verdict::Satisfied;
+    }
+    let Some(copies) = Copies::of(repository, context.seen) else {
         return Verdict::Unknown(format!("the key of {} was not checked", repository.url()));
     };
     let key = match copies.merged() {
@@ -102,8 +117,16 @@ pub fn judge(repository: &Repository, context: &Context<'_>) -> Verdict {
     let what = format!("trust {} only for {}", repository.fingerprint, repository.source);
     op::change(
         diff,
-        vec![op::node("apt.repository", what, script(&paths, &new_key, &wanted, &stamp), 600 + apt::LOCK_S)],
+        vec![op::node("apt.repository", what, script(repository, &new_key, &wanted, &stamp), 600 + apt::LOCK_S)],
     )
+}
+
+/// Whether the repository doesn't answer, and a node that has turned it off needs nothing from it.
+pub(super) fn stays_off(repository: &Repository, context: &Context<'_>) -> bool {
+    matches!(repository.release_files, ReleaseFiles::Fallback(_))
+        && files::source_is_off(&paths(repository), context.seen)
+        && files::needed(context).is_empty()
+        && Copies::of(repository, context.seen).is_some_and(|copies| copies.index.is_none())
 }
 
 /// A script that tests whether apt accepts the repository with the key that the step will install. `None` without such a key,
@@ -120,19 +143,24 @@ pub fn trial(repository: &Repository, context: &Context<'_>) -> Option<String> {
     {
         return None;
     }
-    let key = STANDARD.encode(Copies::of(repository, &paths, seen)?.merged().ok()?.packets());
+    let key = STANDARD.encode(Copies::of(repository, seen)?.merged().ok()?.packets());
     let script =
         shell::file(include_str!("repository/trial.sh"), &[("kb_source", &repository.source), ("kb_key", &key)]);
-    Some(EXPLAIN.to_owned() + &script)
+    Some([EXPLAIN, TRY, &script].concat())
 }
 
-/// A remark about the key that the step can't act on.
+/// A remark about the key that the step can't act on, or why release files are used.
 pub fn notice(repository: &Repository, seen: &Seen) -> Option<Notice> {
-    Copies::of(repository, &paths(repository), seen)?.notice()
+    match source::reason(repository, seen) {
+        Some(reason) => reason.notice(repository, seen),
+        None => Copies::of(repository, seen)?.notice(),
+    }
 }
 
 /// The key is in base64, and empty if the node has it.
-fn script(paths: &Paths, key: &str, line: &str, stamp: &str) -> String {
+fn script(repository: &Repository, key: &str, line: &str, stamp: &str) -> String {
+    let paths = paths(repository);
+    let replaced = if repository.name == render::packages::REPOSITORY_NAME { files::FOLDER } else { "" };
     let script = shell::file(
         include_str!("repository/add.sh"),
         &[
@@ -142,6 +170,7 @@ fn script(paths: &Paths, key: &str, line: &str, stamp: &str) -> String {
             ("kb_key", &key),
             ("kb_stamp", &paths.stamp),
             ("kb_stamped", &stamp),
+            ("kb_replaced", &replaced),
         ],
     );
     [apt::FUNCTIONS, EXPLAIN, &script].concat()

@@ -58,6 +58,7 @@ impl World {
     pub fn bare() -> Self {
         let mut seen = Seen::default();
         seen.facts.identity.machine_id = "own".into();
+        seen.facts.os.arch = "amd64".into();
         Self { spec: spec(), seen, cluster: Cluster::Absent, facts: BTreeMap::new(), ca_crt: None, identity: None }
     }
 
@@ -141,7 +142,7 @@ pub fn offer_keys(seen: &mut Seen, copies: &[&str]) {
 }
 
 /// The key of pkgs.k8s.io, valid until 2026-12-29.
-pub const KUBERNETES_KEY: &str = include_str!("../facts/testdata/pkgs.k8s.io-2024.asc");
+pub const KUBERNETES_KEY: &str = crate::model::value::package::KEY_OF_2024;
 
 /// A file with this content that belongs to root.
 pub fn text_file(text: &str) -> FileSeen {

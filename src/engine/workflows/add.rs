@@ -38,11 +38,14 @@ impl Add<'_> {
 /// Checks whether the cluster would accept new workers, before there are machines for them.
 ///
 /// # Errors
-/// It needs `up` first, or a newer kbootstrap.
+/// It needs `up` first, a newer kbootstrap, or checksums of release files.
 pub async fn check_cluster(mut desired: Desired) -> Result<(), Error> {
     desired.scope = Scope::around(&desired.spec, &[], Move::Join);
     let survey = desired.observe(Connections::new(), Keep::ControlPlanes).await;
     let input = desired.input(&survey);
+    if let Some(refusal) = plan::signing_keys::refusal_for_new_nodes(&input) {
+        return Err(Error::new("add a node").cause(refusal.reason).hint(refusal.hint));
+    }
     let refusal = plan::newer::refusal(&survey.spec, &survey.observations)
         .or_else(|| plan::pending::before_join(&input, &plan::build(&input), &[]));
     refusal.map_or(Ok(()), |plan| Err(has_refusals(&plan)))

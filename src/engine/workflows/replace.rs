@@ -87,10 +87,15 @@ impl Replace<'_> {
         Session { command, ..session.planned_like_up() }.run(&with_new, &mut Join { replace: self, draft }).await
     }
 
-    /// The new machine must answer before the old node is removed. Returns whether it has joined a cluster.
+    /// The new machine must answer and have a source of Kubernetes before the old node is removed.
+    /// Returns whether it has joined a cluster.
     async fn answers(&self, desired: &mut Desired) -> Result<bool, Error> {
         desired.scope = Scope::Only([self.name.clone()].into());
         let survey = desired.observe(Connections::new(), Keep::ControlPlanes).await;
+        if let Some(refusal) = plan::signing_keys::refusal_for(&desired.input(&survey), self.name) {
+            let why = format!("the new machine can't be used: {}; nothing was changed", refusal.reason);
+            return Err(self.failed().cause(why).hint(refusal.hint));
+        }
         match survey.observations.get(self.name) {
             Some(Observation::Unknown { error, hint }) => {
                 let failed =

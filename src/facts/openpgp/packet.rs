@@ -14,10 +14,15 @@ pub const USER_ATTRIBUTE: u8 = 17;
 pub fn dearmor(file: &[u8]) -> Option<Result<Vec<u8>, NotOneKey>> {
     let text = std::str::from_utf8(file).ok()?;
     let (_, block) = text.split_once("-----BEGIN PGP PUBLIC KEY BLOCK-----")?;
+    Some(decode_armor(block).ok_or(NotOneKey))
+}
+
+/// Decodes the text after the marker that begins an armored block.
+pub(super) fn decode_armor(block: &str) -> Option<Vec<u8>> {
     // An empty line ends the headers, and the checksum starts with `=`.
     let lines = block.lines().map(str::trim).skip(1).skip_while(|line| !line.is_empty());
     let body: String = lines.take_while(|line| !line.starts_with(['=', '-'])).collect();
-    Some(STANDARD.decode(body).map_err(|_| NotOneKey))
+    STANDARD.decode(body).ok()
 }
 
 /// The tag and body of the first packet, and the remaining bytes (RFC 4880, 4.2).

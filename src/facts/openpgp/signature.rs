@@ -52,8 +52,7 @@ impl Signature {
         let fingerprint = fingerprint(signer)?;
         let id = &fingerprint[12..];
         let proof = if matches!(signer.get(5)?, 1 | 3 | 22) {
-            let length = u32::try_from(head.len()).ok()?.to_be_bytes();
-            verify(signer, *hash, &[data, head, &[4, 0xff], &length].concat(), proof.get(2..)?)?
+            verify(signer, *hash, &with_trailer(data, head)?, proof.get(2..)?)?
         } else {
             // ring doesn't support this type of key. apt verifies it anyway.
             let issuer = |area| subpacket(area, ISSUER).or_else(|| subpacket(area, ISSUER_FINGERPRINT));
@@ -91,8 +90,14 @@ impl Signature {
     }
 }
 
+/// All that a signature of version 4 with this head covers.
+pub(super) fn with_trailer(data: &[u8], head: &[u8]) -> Option<Vec<u8>> {
+    let length = u32::try_from(head.len()).ok()?.to_be_bytes();
+    Some([data, head, &[4, 0xff], &length].concat())
+}
+
 /// Verifies the numbers of a signature by an RSA or Ed25519 key, and returns them after two octets of the digest.
-fn verify(signer: &[u8], hash: u8, signed: &[u8], numbers: &[u8]) -> Option<Vec<u8>> {
+pub(super) fn verify(signer: &[u8], hash: u8, signed: &[u8], numbers: &[u8]) -> Option<Vec<u8>> {
     let (hash, rsa) = match hash {
         2 => (&SHA1_FOR_LEGACY_USE_ONLY, &signature::RSA_PKCS1_2048_8192_SHA1_FOR_LEGACY_USE_ONLY),
         8 => (&SHA256, &signature::RSA_PKCS1_2048_8192_SHA256),

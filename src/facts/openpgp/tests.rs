@@ -7,7 +7,7 @@ use super::*;
 /// The key of pkgs.k8s.io as published in 2022, and renewed in 2024.
 const PUBLISHED: [(&str, i64); 2] = [
     (include_str!("../testdata/pkgs.k8s.io-2022.asc"), 1_730_564_471),
-    (include_str!("../testdata/pkgs.k8s.io-2024.asc"), 1_798_508_024),
+    (crate::model::value::package::KEY_OF_2024, 1_798_508_024),
 ];
 
 #[test]

@@ -7,8 +7,8 @@ use crate::diag::Problem;
 use crate::diag::toml::{At, Table, Value};
 use crate::inventory::keys::elsewhere;
 use crate::inventory::raw::{
-    Authorization, Cluster, Encryption, Endpoint, Etcd, Firewall, Images, Network, Oidc, Overrides, Proxy, Repository,
-    Security, Time,
+    Authorization, Cluster, Encryption, Endpoint, Etcd, Firewall, Images, Network, Oidc, Overrides, Proxy, Security,
+    Time,
 };
 use crate::inventory::{Places, owned};
 use crate::model::spec::authorization::OnFailure;
@@ -73,18 +73,6 @@ fn endpoint_kind(value: &Value<'_>) -> Option<At<EndpointKind>> {
         return None;
     }
     value.choice(&[("local-proxy", EndpointKind::LocalProxy), ("external", EndpointKind::External)])
-}
-
-/// `[repository]`
-pub fn repository(mut table: Table<'_>, places: &Places) -> Repository {
-    let repository = Repository {
-        url: table.parsed("url"),
-        key_fingerprint: table.parsed("key-fingerprint"),
-        key_url: table.parsed("key-url"),
-        key_file: path(&mut table, "key-file", places),
-    };
-    table.finish(elsewhere);
-    repository
 }
 
 /// `[proxy]`

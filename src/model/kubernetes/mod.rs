@@ -2,6 +2,7 @@
 
 pub mod drain;
 pub mod etcd_version;
+pub(crate) mod files;
 pub mod kinds;
 pub mod placement;
 pub mod quantity;

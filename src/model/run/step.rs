@@ -6,6 +6,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::op::Late;
+use crate::model::kubernetes::version::KubeVersion;
 use crate::model::{
     spec::runtime::RuntimeKind,
     value::{mode::Mode, package::KeyFile, timeout::Timeout},
@@ -202,6 +203,18 @@ pub struct Repository {
     pub fingerprint: String,
     /// Shell text that makes a script use the proxy; empty without one.
     pub proxy: String,
+    /// A copy of the key that is built into kbootstrap.
+    pub(crate) known_key: Option<&'static str>,
+    pub(crate) release_files: ReleaseFiles,
+}
+
+/// When the release files of Kubernetes replace a repository.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ReleaseFiles {
+    Never,
+    /// If the repository of this version has an expired key, or a signature in a format that apt refuses.
+    Fallback(KubeVersion),
+    Always,
 }
 
 impl Repository {

@@ -153,6 +153,16 @@ pub enum Observation {
     },
 }
 
+impl Observation {
+    /// What was read, if the node answered.
+    pub(crate) fn seen(&self) -> Option<&Seen> {
+        match self {
+            Self::Seen(seen) => Some(seen),
+            Self::Unknown { .. } => None,
+        }
+    }
+}
+
 /// The facts of all nodes that answered.
 pub fn facts(observations: &BTreeMap<NodeName, Observation>) -> impl Iterator<Item = (&NodeName, &Facts)> {
     observations.iter().filter_map(|(name, observation)| match observation {

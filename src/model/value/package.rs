@@ -1,7 +1,8 @@
 //! Debian packages: names, versions, repositories and their keys.
 
-use std::path::PathBuf;
+use std::{collections::BTreeMap, path::PathBuf};
 
+use super::hex::Hex;
 use super::invalid::{Invalid, checked_text};
 use crate::model::kubernetes::version::KubeVersion;
 
@@ -137,7 +138,7 @@ impl std::str::FromStr for KeyFingerprint {
 super::invalid::serde_as_text!(KeyFingerprint);
 
 /// The newest minor version with a repository at pkgs.k8s.io, independent of what kbootstrap supports.
-const NEWEST_MINOR: u16 = 37;
+const NEWEST_MINOR: u16 = 38;
 /// The oldest minor version that is searched for a renewed key.
 const OLDEST_MINOR: u16 = 30;
 /// How many minor versions above the newest known one are searched: those of more than a year.
@@ -147,7 +148,19 @@ const UPSTREAM: &str = "https://pkgs.k8s.io";
 /// The build service that signs the packages has a renewed key before any repository has.
 pub const BUILD_SERVICE_KEY: &str = "https://build.opensuse.org/projects/isv:kubernetes/signing_keys/download?kind=gpg";
 
-/// The Kubernetes package repository, and the only key that is trusted for it.
+/// The copy of upstream's key from October 2024. Debian 13 needs its self-signature for repositories that were signed before a
+/// later renewal, and upstream may stop publishing it (kubernetes/release#3818).
+pub(crate) const KEY_OF_2024: &str = include_str!("pkgs.k8s.io-2024.asc");
+
+/// Where nodes get Kubernetes from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Source {
+    Packages,
+    Files,
+}
+
+/// The Kubernetes package repository with the only key that is trusted for it, and the release files that can replace it.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
 pub struct RepositorySpec {
     /// Base URL. Default `https://pkgs.k8s.io`; a mirror must have the same paths below it.
@@ -158,6 +171,15 @@ pub struct RepositorySpec {
     pub key_url: Option<KeyUrl>,
     /// A copy of the key that nodes get from the operator.
     pub key_file: Option<KeyFile>,
+    /// If it's omitted, nodes use packages unless pkgs.k8s.io has an expired key or an old signature format.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) source: Option<Source>,
+    /// A mirror of the release files, with a folder for each of their hosts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) files_url: Option<BaseUrl>,
+    /// Checksums of release files. They have priority over the built-in ones.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) sha256: BTreeMap<String, Hex<32>>,
 }
 
 impl Default for RepositorySpec {
@@ -167,11 +189,22 @@ impl Default for RepositorySpec {
             key_fingerprint: KeyFingerprint("DE15B14486CD377B9E876E1A234654DA9A296436".to_owned()),
             key_url: None,
             key_file: None,
+            source: None,
+            files_url: None,
+            sha256: BTreeMap::new(),
         }
     }
 }
 
 impl RepositorySpec {
+    /// Whether nodes use release files, or may fall back to them. Users of a mirror expect no other host.
+    pub(crate) fn may_use_files(&self) -> bool {
+        match self.source {
+            Some(source) => source == Source::Files,
+            None => self.url.as_str() == UPSTREAM,
+        }
+    }
+
     /// URL of a minor version's repository. apt needs the trailing `/` for a flat repository.
     pub fn deb_url(&self, version: KubeVersion) -> String {
         format!("{}/core:/stable:/{}/deb/", self.url, version.series())
@@ -211,7 +244,7 @@ mod tests {
         assert_eq!(
             repository.key_urls(KubeVersion::new(30, 14)),
             [
-                "https://pkgs.k8s.io/core:/stable:/v1.37/deb/Release.key",
+                "https://pkgs.k8s.io/core:/stable:/v1.38/deb/Release.key",
                 "https://pkgs.k8s.io/core:/stable:/v1.30/deb/Release.key"
             ]
         );
@@ -225,7 +258,7 @@ mod tests {
         let repository = RepositorySpec::default();
         for wanted in [30, 34, 37, 38].map(|minor| KubeVersion::new(minor, 0)) {
             let all = [repository.key_urls(wanted), repository.search_urls(wanted)].concat();
-            for minor in 30..=41 {
+            for minor in 30..=42 {
                 let url = format!("https://pkgs.k8s.io/core:/stable:/v1.{minor}/deb/Release.key");
                 assert_eq!(all.iter().filter(|one| **one == url).count(), 1, "{url} for {wanted}");
             }

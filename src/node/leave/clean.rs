@@ -15,7 +15,7 @@ use crate::{
         security, virtual_ip, volumes,
     },
     shell,
-    step::{apt, write},
+    step::{apt, repository, write},
 };
 
 /// Shell functions that delete nothing through a mount.
@@ -77,6 +77,7 @@ const OF_PACKAGES: &[&str] = &[
     crictl::PATH,
     "/etc/apt/sources.list.d/kubernetes.list",
     "/etc/apt/keyrings/kubernetes-apt-keyring.gpg",
+    repository::files::FOLDER,
 ];
 
 /// Files of others that have lines from kbootstrap.

@@ -7,14 +7,16 @@ use crate::{
     },
     render,
     shell::{self, words},
-    step::{Context, apt, op},
+    step::{Context, apt, op, repository::files},
 };
 
 const PROBE_S: u32 = 300;
 
 /// Installs only the kubeadm package: it must have the version that it upgrades the node to.
 pub fn kubeadm_package(context: &Context<'_>) -> Op {
-    let version = context.spec.release.package_version();
+    let packages = files::with_local_versions(render::packages::kubernetes(context.spec), context);
+    let kubeadm = packages.into_iter().find(|package| package.name == "kubeadm");
+    let version = kubeadm.and_then(|package| package.version).expect("kubeadm is wanted in a version");
     let install = shell::file(include_str!("packages/kubeadm.sh"), &[("kb_version", &version)]);
     let script = format!("{}\n{install}", apt::FUNCTIONS);
     op::node("apt.install", format!("install kubeadm {version}"), script, apt::INSTALL_S)

@@ -21,11 +21,13 @@
 
 mod checks;
 mod overwritten;
+mod sources;
 mod steps;
 mod way;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub(crate) use way::installable_way;
 pub use way::{Target, may_stay, way, worker_stops};
 
 use super::{

@@ -1,16 +1,16 @@
 //! The steps of one node.
 
-use super::{Upgrading, is_preparation, item};
+use super::{Upgrading, is_preparation, item, sources};
 use crate::{
     cluster,
     model::{
-        kubernetes::{release::Release, version::KubeVersion},
+        kubernetes::version::KubeVersion,
         run::{
             op::{Late, Op},
             plan::{Item, Verdict},
             step::{Action, Assert, Package, Probe, Step, StepKind},
         },
-        spec::{cluster::ClusterSpec, etcd::EtcdLayout, node::NodeSpec},
+        spec::{etcd::EtcdLayout, node::NodeSpec},
         value::name::NodeName,
     },
     node::{
@@ -24,7 +24,7 @@ use crate::{
         runs,
     },
     render,
-    step::{Context, assert, images, op},
+    step::{Context, assert, images, op, repository::files},
 };
 
 /// The steps of a node after its checks: first the preparations, then the upgrade itself.
@@ -90,7 +90,7 @@ pub fn parts(upgrading: &Upgrading, steps: &[Step], context: &Context<'_>, stage
         ));
     }
     if !stage.is_done() {
-        before.insert(0, probe(upgrading, context));
+        before.insert(0, sources::probe(upgrading, context));
         if context.node.is_control_plane() {
             let outlive = Verdict::Probe(vec![upgrade::outlive()]);
             before.insert(1, item("upgrade.certificates", "certificates stay valid during the upgrade", outlive));
@@ -121,7 +121,8 @@ pub fn parts(upgrading: &Upgrading, steps: &[Step], context: &Context<'_>, stage
 /// The steps of a worker that keeps its version for now. It still gets the new kube-proxy and CoreDNS, so it pulls their images.
 pub fn behind(upgrading: &Upgrading, steps: &[Step], context: &Context<'_>) -> Parts {
     let is_needed = |step: &&Step| matches!(step.kind, StepKind::Images(_) | StepKind::Probe(Probe::Registry { .. }));
-    let mut prepare = build::node_items(&steps.iter().filter(is_needed).cloned().collect::<Vec<_>>(), context);
+    let mut prepare = Vec::from_iter(sources::probe_later(upgrading, context));
+    prepare.extend(build::node_items(&steps.iter().filter(is_needed).cloned().collect::<Vec<_>>(), context));
     // What would refuse its own upgrade, after the control planes have had theirs.
     let last = Context { spec: &upgrading.last, ..*context };
     prepare.extend(steps.iter().filter_map(|step| match step.kind {
@@ -250,17 +251,6 @@ pub fn serving(upgrading: &Upgrading) -> Vec<NodeName> {
     order(upgrading).into_iter().filter(|name| is_server(name) && is_old(name)).collect()
 }
 
-fn probe(upgrading: &Upgrading, context: &Context<'_>) -> Item {
-    let mut ops = vec![upgrade::offered(upgrading.spec)];
-    // All nodes use the same repository.
-    if context.leads() {
-        let offered =
-            |release: &Release| upgrade::offered(&ClusterSpec { release: release.clone(), ..upgrading.spec.clone() });
-        ops.extend(upgrading.input.later.iter().map(offered));
-    }
-    item("upgrade.packages", "the repository has the version", Verdict::Probe(ops))
-}
-
 fn backup(context: &Context<'_>, from: KubeVersion) -> Item {
     let ops = vec![upgrade::backup(from, context.spec.kubernetes(), context)];
     runs("upgrade.backup", "a backup of this control plane", ops)
@@ -278,7 +268,7 @@ fn to_fetch(steps: &[Step], context: &Context<'_>, stage: &Stage) -> Vec<Package
             }
         }
     }
-    packages
+    files::with_local_versions(packages, context)
 }
 
 /// Downloads packages before anything is taken out of service for them.

@@ -1,13 +1,16 @@
 //! The way from the running version to the wanted one.
 
-use std::str::FromStr;
+use std::{collections::BTreeSet, str::FromStr};
 
 use crate::{
     error::{Error, ExitStatus},
     model::{
-        kubernetes::{release::Release, version::KubeVersion},
+        kubernetes::{files, release::Release, version::KubeVersion},
+        spec::cluster::ClusterSpec,
+        state::observe::Seen,
         value::invalid::Invalid,
     },
+    step::repository::uses_files,
 };
 
 /// A version, a minor version for its newest patch, or `latest`.
@@ -58,6 +61,40 @@ pub fn way(now: KubeVersion, to: Release) -> Result<Vec<Release>, Error> {
     Ok(between.chain([to]).collect())
 }
 
+/// Like [`way`], for these nodes. Where the operator hasn't named a patch and a node uses release files, it chooses the newest
+/// patch that has checksums.
+pub(crate) fn installable_way(
+    spec: &ClusterSpec,
+    nodes: &[&Seen],
+    now: KubeVersion,
+    to: &Target,
+) -> Result<Vec<Release>, Error> {
+    let architectures: BTreeSet<&str> = nodes.iter().map(|seen| seen.facts.os.arch.as_str()).collect();
+    let architectures = Vec::from_iter(architectures);
+    let installed = |seen: &&Seen| KubeVersion::of_package(seen.packages.get("kubeadm")?.version.as_deref()?);
+    let installed: BTreeSet<KubeVersion> = nodes.iter().filter_map(installed).collect();
+    let mut way = way(now, to.release(now))?;
+    for release in &mut way {
+        if matches!(to, Target::Exactly(named) if named == release) {
+            continue;
+        }
+        let newest = release.kubernetes;
+        let is_begun =
+            |version: &KubeVersion| version.minor() == newest.minor() && now < *version && *version <= newest;
+        let chosen = if let Some(begun) = installed.iter().copied().rfind(is_begun) {
+            // An interrupted upgrade keeps its patch, even if the source has changed since.
+            begun
+        } else if nodes.iter().any(|seen| uses_files(spec, seen, newest)) {
+            let pinned = files::newest_patch(&spec.repository, newest.minor(), &architectures);
+            pinned.map_or(newest, |pinned| pinned.kubernetes.max(now))
+        } else {
+            newest
+        };
+        *release = Release::of(chosen).expect("it has the same minor version");
+    }
+    Ok(way)
+}
+
 /// A kubelet may be this many minor versions behind the API servers and kube-proxy.
 pub const KUBELET_BEHIND: u16 = 3;
 
@@ -97,6 +134,27 @@ mod tests {
         assert_eq!(names("1.31.20", "1.31").unwrap(), ["1.31.20"]);
         let minors = usize::from(Release::latest().kubernetes.minor() - 30);
         assert_eq!(names("1.30.14", "latest").unwrap().len(), minors);
+    }
+
+    #[test]
+    fn with_files_the_way_has_only_patches_with_checksums() {
+        let mut world = crate::step::testing::World::bare();
+        let versions = |world: &crate::step::testing::World, now: &str, to: &str| -> Vec<KubeVersion> {
+            let way = installable_way(&world.spec, &[&world.seen], now.parse().unwrap(), &to.parse().unwrap());
+            way.unwrap().iter().map(|release| release.kubernetes).collect()
+        };
+        assert_eq!(versions(&world, "1.35.1", "1.36"), [Release::newest(36).unwrap().kubernetes]);
+
+        world.spec.repository.source = Some(crate::model::value::package::Source::Files);
+        for version in [versions(&world, "1.30.3", "latest"), versions(&world, "1.35.1", "1.36")].concat() {
+            assert!(files::of(&world.spec.repository, version, "amd64")[0].sha256.is_some(), "{version}");
+        }
+        assert_eq!(versions(&world, "1.35.1", "1.36.2"), [KubeVersion::new(36, 2)], "a named patch stays");
+        assert_eq!(versions(&world, "1.36.8", "1.36"), [KubeVersion::new(36, 8)], "no downgrade");
+
+        world.spec.repository.source = None;
+        world.seen.packages.entry("kubeadm".into()).or_default().version = Some("1.36.7-0kb1".into());
+        assert_eq!(versions(&world, "1.35.1", "1.36"), [KubeVersion::new(36, 7)], "it was interrupted");
     }
 
     #[test]

@@ -28,3 +28,5 @@ if ! kb_errors=$(
   fi
 fi
 kb_write "$kb_stamp" 0644 root:root printf %s "$kb_stamped"
+# This source has replaced the packages from release files, if the node had any.
+[ -z "$kb_replaced" ] || rm -rf "$kb_replaced"

@@ -17,7 +17,7 @@ kb_explain() {
     }'
   if kb_is_version_3 "$1"; then
     echo "apt refuses this repository's old signature format, as Debian 13 does for Kubernetes 1.30 and 1.31"
-    echo 'use a newer version or another operating system, or allow the format: copy' \
+    echo 'set source = "files" in [repository], use a newer version, or allow the format: copy' \
       '/usr/share/apt/default-sequoia.config to /etc/crypto-policies/back-ends/apt-sequoia.config, and set' \
       'signature.v3 = "always" there'
   fi

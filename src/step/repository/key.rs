@@ -4,18 +4,23 @@
 //! So kbootstrap fetches several copies and merges them. The node fetches them, because it may have a mirror or proxy that the
 //! operator's machine can't use, and kbootstrap verifies them.
 
+use std::collections::BTreeSet;
+
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use time::{OffsetDateTime, macros::format_description};
 
-use super::Paths;
+use super::{EXPLAIN, Paths, TRY, paths};
 use crate::{
-    facts::openpgp::PublicKey,
+    facts::openpgp::{
+        PublicKey,
+        document::{self, Document},
+    },
     model::{
         run::{
             plan::{Notice, Refusal},
-            step::Repository,
+            step::{ReleaseFiles, Repository},
         },
-        state::observe::{FileSeen, Read, Seen},
+        state::observe::{CommandSeen, FileSeen, Read, Seen},
         value::package::{BUILD_SERVICE_KEY, RepositorySpec},
     },
     shell,
@@ -24,15 +29,45 @@ use crate::{
 /// How long before its expiry to look for a newer copy of the key.
 const SOON_S: i64 = 30 * 24 * 3600;
 
+/// How many lines a node may print besides those about single copies.
+const OTHER_LINES: usize = 5;
+
 fn id(repository: &Repository) -> String {
     format!("repository.{}.key", repository.name)
 }
 
+/// Where an observation has the key that all nodes have found together.
+fn shared_id(repository: &Repository) -> String {
+    format!("repository.{}.shared-key", repository.name)
+}
+
+/// Adds the copies that all nodes have found to the observation of each, so that a slow node doesn't miss a renewal. No node is
+/// believed: only what the key itself has signed is kept.
+pub(crate) fn share_copies(repository: &Repository, nodes: &mut [&mut Seen]) {
+    let keyring = paths(repository).keyring;
+    // Most nodes have the same copies, and verifying them takes time.
+    let mut known = BTreeSet::new();
+    let different = nodes.iter().filter(|seen| known.insert((seen.output(&id(repository)), seen.text(&keyring))));
+    let keys = different.filter_map(|seen| Copies::of(repository, seen)?.newest().ok());
+    let Some(key) = keys.reduce(|all, key| all.merged(&key)) else { return };
+    for seen in nodes {
+        seen.commands.insert(shared_id(repository), CommandSeen { code: 0, stdout: key.packets() });
+    }
+}
+
 /// Fetches the published copies, unless the node has this source line, and the stamp shows that its copy is valid for long.
 pub fn read(repository: &Repository, paths: &Paths, line: &str) -> Read {
+    let mut index = String::new();
+    let mut kubernetes = String::new();
+    if let ReleaseFiles::Fallback(version) = repository.release_files {
+        index = format!("{}InRelease", repository.url());
+        kubernetes = version.to_string();
+    }
     let script = shell::file(
         include_str!("key.sh"),
         &[
+            ("kb_index", &index),
+            ("kb_kubernetes", &kubernetes),
             ("kb_stamp", &paths.stamp),
             ("kb_keyring", &paths.keyring),
             ("kb_list", &paths.list),
@@ -44,7 +79,8 @@ pub fn read(repository: &Repository, paths: &Paths, line: &str) -> Read {
             ("kb_search", &repository.search_urls.join(" ")),
         ],
     );
-    Read::Command { id: id(repository), script: [&repository.proxy, include_str!("expiry.sh"), &script].concat() }
+    let script = [&repository.proxy, include_str!("expiry.sh"), EXPLAIN, TRY, &script].concat();
+    Read::Command { id: id(repository), script }
 }
 
 /// Parses a copy of the repository's key. The error names the place that it's from.
@@ -76,11 +112,22 @@ pub struct Copies<'a> {
     found: Vec<PublicKey>,
     /// Why other copies can't be used.
     problems: Vec<String>,
+    /// Whether something else is published in the place of the key.
+    has_wrong_key: bool,
+    /// The key that all nodes have found together.
+    shared: Option<&'a [u8]>,
+    /// Why the search is incomplete.
+    pub(super) search_failure: Option<String>,
+    /// The repository's signed index.
+    pub(super) index: Option<Vec<u8>>,
+    /// Whether the node's apt refuses the format of the index's signature.
+    pub(super) format_is_refused: bool,
 }
 
 impl<'a> Copies<'a> {
     /// `None` if the key wasn't checked.
-    pub fn of(repository: &'a Repository, paths: &Paths, seen: &Seen) -> Option<Self> {
+    pub fn of(repository: &'a Repository, seen: &'a Seen) -> Option<Self> {
+        let paths = paths(repository);
         let answer = seen.output(&id(repository))?;
         let own = match seen.files.get(&paths.keyring) {
             Some(FileSeen::File { content: Some(content), .. }) => parse(repository, &paths.keyring, content).ok(),
@@ -88,16 +135,31 @@ impl<'a> Copies<'a> {
         };
         #[expect(clippy::cast_possible_truncation, reason = "seconds since 1970")]
         let now = seen.facts.clock.unix as i64;
-        let mut copies = Self { repository, now, own, offered: Vec::new(), found: Vec::new(), problems: Vec::new() };
+        let mut copies = Self {
+            repository,
+            now,
+            own,
+            offered: Vec::new(),
+            found: Vec::new(),
+            problems: Vec::new(),
+            has_wrong_key: false,
+            shared: seen.commands.get(&shared_id(repository)).map(|shared| shared.stdout.as_slice()),
+            search_failure: None,
+            index: None,
+            format_is_refused: false,
+        };
         // Verifying takes time, and a node could send any number of copies.
-        for line in answer.lines().take(2 * repository.key_urls.len() + repository.search_urls.len()) {
+        for line in answer.lines().take(2 * repository.key_urls.len() + repository.search_urls.len() + OTHER_LINES) {
             match *line.splitn(3, ' ').collect::<Vec<_>>() {
                 ["key", index, text] => {
                     let content = STANDARD.decode(text).unwrap_or_default();
                     match index.parse().ok().and_then(|index: usize| repository.key_urls.get(index)) {
                         Some(url) => match parse(repository, url, &content) {
                             Ok(key) => copies.offered.push(key),
-                            Err(why) => copies.problems.push(why),
+                            Err(why) => {
+                                copies.has_wrong_key = true;
+                                copies.problems.push(why);
+                            }
                         },
                         None => copies.found.extend(parse(repository, "", &content).ok()),
                     }
@@ -105,17 +167,20 @@ impl<'a> Copies<'a> {
                 ["failed", ..] => {
                     copies.problems.push(format!("failed to fetch {}", line.trim_start_matches("failed ")));
                 }
+                ["unsearched", ..] => copies.search_failure = Some(line.trim_start_matches("unsearched ").to_owned()),
+                ["index", text] => copies.index = STANDARD.decode(text).ok(),
+                ["format-refused"] => copies.format_is_refused = true,
                 _ => {}
             }
         }
         Some(copies)
     }
 
-    /// One key with the self-signatures of all copies.
+    /// One key with the self-signatures of all copies. It may have expired.
     ///
     /// # Errors
-    /// There is no copy, the key has expired, or the operator's file isn't this key.
-    pub fn merged(&self) -> Result<PublicKey, Refusal> {
+    /// There is no copy, or the operator's file isn't this key.
+    pub(super) fn newest(&self) -> Result<PublicKey, Refusal> {
         let given = from_file(self.repository).map_err(|why| {
             Refusal::new(
                 format!("can't use `key-file` of [repository]: {why}"),
@@ -125,27 +190,61 @@ impl<'a> Copies<'a> {
         let from = self.repository.url();
         let mut usual = self.own.iter().chain(&self.offered).chain(&given);
         let Some(first) = usual.next() else {
-            return Err(Refusal::new(
-                format!("no signing key for {from}: {}", self.problems.join("; ")),
-                "check that the node can reach the repository, or set `url` and `key-fingerprint` in [repository]",
-            ));
+            let mut hint =
+                "check that the node can reach the repository, or set `url` and `key-fingerprint` in [repository]"
+                    .to_owned();
+            if self.repository.release_files != ReleaseFiles::Never {
+                hint += ". To install without it, set `source = \"files\"` there";
+            }
+            return Err(Refusal::new(format!("no signing key for {from}: {}", self.problems.join("; ")), hint));
         };
         let mut key = usual.fold(first.clone(), PublicKey::merged);
+        let copy = |content: &[u8]| parse(self.repository, "", content).ok();
+        if let Some(known) = self.repository.known_key.map(str::as_bytes).and_then(copy) {
+            key = key.merged(&known);
+        }
+        let shared = self.shared.filter(|_| until(&key) <= self.now + SOON_S).and_then(copy);
         // Only a renewal counts, so that a plan doesn't depend on which other places have answered.
-        let renewed = self.found.iter().map(|copy| key.clone().merged(copy)).max_by_key(until);
+        let renewed = self.found.iter().chain(&shared).map(|copy| key.clone().merged(copy)).max_by_key(until);
         if let Some(renewed) = renewed.filter(|renewed| until(renewed) > until(&key)) {
             key = renewed;
         }
-        if until(&key) > self.now {
+        Ok(key)
+    }
+
+    pub(super) fn has_expired(&self, key: &PublicKey) -> bool {
+        until(key) <= self.now
+    }
+
+    /// Why it isn't proven that the repository has this key and its signature.
+    pub(super) fn doubt(&self, key: &PublicKey) -> Option<&'static str> {
+        match &self.index {
+            _ if self.has_wrong_key => Some("a published key is wrong"),
+            None => Some("the repository's InRelease can't be downloaded"),
+            Some(index) if !is_signed(index, key) => Some("the repository's InRelease has a wrong signature"),
+            Some(_) => None,
+        }
+    }
+
+    /// The key for the node's keyring.
+    ///
+    /// # Errors
+    /// There is no copy, the key has expired, or the operator's file isn't this key.
+    pub fn merged(&self) -> Result<PublicKey, Refusal> {
+        let key = self.newest()?;
+        if !self.has_expired(&key) {
             return Ok(key);
         }
-        Err(Refusal::new(
-            format!("the signing key of {from} expired on {}, and {}", day(until(&key)), self.no_later_copy()),
-            format!(
-                "packages can't be installed until the key is renewed: then run the same command again{}",
-                self.other_ways()
-            ),
-        ))
+        let url = self.repository.url();
+        let reason = format!("the signing key of {url} expired on {}, and {}", day(until(&key)), self.no_later_copy());
+        if let (ReleaseFiles::Fallback(_), Some(doubt)) = (self.repository.release_files, self.doubt(&key)) {
+            return Err(Refusal::new(
+                format!("{reason}. Release files aren't used instead, because {doubt}"),
+                "check the node's proxy and DNS. To install without this repository, set `source = \"files\"` in [repository]",
+            ));
+        }
+        let hint = "packages can't be installed until the key is renewed: then run the same command again";
+        Err(Refusal::new(reason, format!("{hint}{}", self.other_ways())))
     }
 
     /// Warns if the key expires soon.
@@ -171,10 +270,14 @@ impl<'a> Copies<'a> {
 
     fn no_later_copy(&self) -> String {
         let problems = self.problems.join("; ");
-        match (self.offered.is_empty(), problems.is_empty()) {
+        let result = match (self.offered.is_empty(), problems.is_empty()) {
             (true, _) => format!("no other copy is available: {problems}"),
             (false, true) => "the repository has no renewed copy".to_owned(),
             (false, false) => format!("the repository has no renewed copy; {problems}"),
+        };
+        match &self.search_failure {
+            Some(why) => format!("{result}; the search in other places failed: {why}"),
+            None => result,
         }
     }
 
@@ -184,12 +287,18 @@ impl<'a> Copies<'a> {
         if self.repository.search_urls.is_empty() {
             return ". If it's published elsewhere, change `key-url` of the playbook's step".to_owned();
         }
-        let ways = ". If you have a renewed copy, set `key-file` or `key-url` in [repository]";
+        let ways = ". To install without the key, set `source = \"files\"` in [repository]. If you have a renewed copy, set \
+                    `key-file` or `key-url` there";
         if self.repository.fingerprint == RepositorySpec::default().key_fingerprint.as_str() {
             return format!("{ways}. The newest one is at {BUILD_SERVICE_KEY}");
         }
         ways.to_owned()
     }
+}
+
+/// apt can't tell whether a signature is right once it has refused the key's date or the signature's format.
+fn is_signed(index: &[u8], key: &PublicKey) -> bool {
+    Document::inline(index).is_some_and(|index| matches!(index.verify(key), document::Verdict::Good { .. }))
 }
 
 /// When a key expires (Unix time); a date in the far future if it never does.

@@ -4,7 +4,7 @@ use crate::{
     facts::openpgp::PublicKey,
     model::{
         state::observe::{CommandSeen, PackageSeen},
-        value::package::KeyFile,
+        value::package::{KeyFile, Source},
     },
     step::{
         repository::*,
@@ -29,6 +29,8 @@ fn repository() -> Repository {
         key_file: None,
         fingerprint: "DE15B14486CD377B9E876E1A234654DA9A296436".into(),
         proxy: String::new(),
+        known_key: None,
+        release_files: ReleaseFiles::Never,
     }
 }
 
@@ -165,6 +167,34 @@ fn search_changes_a_key_only_to_renew_it() {
     offer_keys(&mut renewed.seen, &[NEW, NEW, OLD]);
     install(&mut renewed, &key(NEW));
     assert!(matches!(verdict(&renewed), Verdict::Satisfied));
+}
+
+#[test]
+fn a_slow_node_gets_the_renewal_that_another_has_found() {
+    let mut quick = world(OLD_ENDS + DAY, &[OLD, OLD, NEW]);
+    let mut slow = world(OLD_ENDS + DAY, &[]);
+    found(&mut slow, &format!("key 1 {}\nunsearched it took too long\n", STANDARD.encode(OLD)));
+    assert!(reason(verdict(&slow)).ends_with("the search in other places failed: it took too long"));
+    share_copies(&repository(), &mut [&mut slow.seen, &mut quick.seen]);
+    assert!(change(verdict(&slow)).diff[0].ends_with("(expires: 2026-12-29)"));
+}
+
+#[test]
+fn the_built_in_copy_is_merged_although_upstream_does_not_publish_it() {
+    let world = world(OLD_ENDS - 90.0 * DAY, &[OLD]);
+    let added = change(world.judge("w1", |context| judge(&render::packages::repository(&world.spec), context)));
+    assert!(text(&added, 0).contains(&STANDARD.encode(key(OLD).merged(&key(NEW)).packets())));
+}
+
+#[test]
+fn a_mirror_or_a_chosen_source_has_no_fallback() {
+    let mut spec = World::bare().spec;
+    assert_eq!(render::packages::repository(&spec).release_files, ReleaseFiles::Fallback(spec.kubernetes()));
+    spec.repository.source = Some(Source::Packages);
+    assert_eq!(render::packages::repository(&spec).release_files, ReleaseFiles::Never);
+    spec.repository.source = None;
+    spec.repository.url = "https://mirror.example".parse().unwrap();
+    assert_eq!(render::packages::repository(&spec).release_files, ReleaseFiles::Never);
 }
 
 #[test]

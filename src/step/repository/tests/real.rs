@@ -1,5 +1,7 @@
 //! The step with the real apt, gpgv and sqv. All dates are relative to today.
 
+mod fallback;
+
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -45,6 +47,8 @@ impl Lab {
             key_file: None,
             fingerprint: String::new(),
             proxy: String::new(),
+            known_key: None,
+            release_files: ReleaseFiles::Never,
         };
         let mut lab = Self { folder, repository };
         lab.gpg(-100, &["--quick-gen-key", "lab@localhost", "rsa2048", "sign", "60d"]);

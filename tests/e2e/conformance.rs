@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::lab::{Lab, Outcome, Shape, asset, build_assets};
+use crate::lab::{Lab, Outcome, Shape, asset, build_assets, with_version};
 
 /// They cover what the settings could break: tokens of pods, requests to kubelets, and pods of all kinds of controllers. The
 /// lab has their images.
@@ -32,7 +32,7 @@ fn conformance_tests_pass_with_the_default_security_settings() {
     let lab = Lab::up("conformance", Shape::of(1, 2));
     let inventory = lab.inventory().display().to_string();
     let text = fs::read_to_string(&inventory).expect("an inventory");
-    fs::write(&inventory, text.replace("1.30.3", "1.31.4")).expect("written");
+    fs::write(&inventory, with_version(&text, "1.31.4")).expect("written");
     lab.kbootstrap(&["up", &inventory, "--yes"]).success();
     lab.kbootstrap(&["audit", &inventory]).success();
 

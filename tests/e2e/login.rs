@@ -9,7 +9,7 @@ use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING as ES256, EcdsaKeyPair, KeyPair};
 use serde_json::{Value, json};
 
-use crate::lab::{Lab, Shape, asset, build_assets, until};
+use crate::lab::{Lab, Shape, asset, build_assets, until, with_version};
 use crate::platform::up;
 use crate::versions::{NEWEST, release};
 
@@ -50,7 +50,7 @@ fn users_log_in_and_a_webhook_authorizes_them() {
         "[oidc]\nissuer = '{SERVER}'\nclient-id = 'kubernetes'\ngroups-prefix = ''\nca = {ca:?}\n\
          [authorization]\nwebhook = '{SERVER}/{ANSWER}'\nca = {ca:?}\n"
     );
-    let inventory = fs::read_to_string(lab.inventory()).expect("an inventory").replace("1.30.3", NEWEST);
+    let inventory = with_version(&fs::read_to_string(lab.inventory()).expect("an inventory"), NEWEST);
     fs::write(lab.inventory(), inventory + &settings).expect("written");
     // The webhook doesn't answer yet.
     up(&lab, &[]);

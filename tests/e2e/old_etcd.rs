@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::lab::{Lab, Outcome, Shape, build_assets, released};
+use crate::lab::{Lab, Outcome, Shape, build_assets, released, with_version};
 use crate::restore::Backup;
 
 /// Boots a lab whose inventory asks for this etcd. Returns the lab, its inventory, and the lines that ask for it.
@@ -48,6 +48,7 @@ pub fn old_member_is_backed_up_on_schedule(lab: &Lab) {
 fn cluster_of_an_earlier_release_is_restored_and_upgraded() {
     let earlier = released::program("125e1a7");
     let (lab, inventory, pin) = pinned("3.5.15", Shape::of(1, 1));
+    released::remove_checksums(&lab);
     let run_earlier = |arguments: &[&str]| {
         let mut command = lab.command(&earlier);
         command.args(arguments).env("XDG_STATE_HOME", lab.state_home());
@@ -90,7 +91,7 @@ fn etcd_3_6_4_is_restored_and_upgraded() {
     build_assets(&["release-1.34.3"]);
     let (lab, inventory, pin) = pinned("3.6.4", Shape::of(1, 0));
     lab.offer("release-1.34.3");
-    lab.edit_inventory(|text| text.replace("1.30.3", "1.34.3"));
+    lab.edit_inventory(|text| with_version(text, "1.34.3"));
     restored_and_upgraded(&lab, &inventory, &pin, ["3.6.4", "3.6.5"]);
 }
 

@@ -11,10 +11,16 @@ const SETTINGS: &str = "[proxy]\nurl = \"http://10.77.0.1:3128\"\n\n\
     [images.mirrors]\n\"docker.io\" = \"https://registry.k8s.io\"\n\n";
 
 /// tinyproxy on the lab's own address. It's stopped when dropped.
-struct Proxy(Child);
+pub struct Proxy(Child);
 
 impl Proxy {
-    fn start(lab: &Lab) -> Self {
+    /// From now on, the services see only what comes from the lab itself. The proxy is there.
+    pub fn block_other_ways(lab: &Lab) {
+        let rule = "add rule bridge faults input ether type ip ip daddr { 10.77.0.2, 10.77.0.3 } drop";
+        lab.run("nft", &[rule]).success();
+    }
+
+    pub fn start(lab: &Lab) -> Self {
         let path = |name: &str| lab.folder().join(name).display().to_string();
         let settings = format!(
             "Port 3128\nListen {ADDRESS}\nTimeout 600\nMaxClients 200\nLogLevel Connect\nLogFile \"{}\"\n",
@@ -42,9 +48,7 @@ impl Drop for Proxy {
 fn up_works_behind_a_proxy() {
     let lab = Lab::up("proxy", Shape::of(1, 1));
     let inventory = lab.inventory().display().to_string();
-    // The services see only what comes from the lab itself. The proxy is there.
-    let rule = "add rule bridge faults input ether type ip ip daddr { 10.77.0.2, 10.77.0.3 } drop";
-    lab.run("nft", &[rule]).success();
+    Proxy::block_other_ways(&lab);
     let refused = lab.kbootstrap(&["up", "--yes", &inventory]);
     assert_eq!(refused.code, Some(1), "{refused}");
 

@@ -78,11 +78,14 @@ pub fn invalid_input_is_refused_before_any_change(lab: &Lab) {
     let wrong_repository = changed_inventory(lab, "wrong-repository-key", &[(fingerprint, &"A".repeat(40))]);
     assert_refused(up(lab, &wrong_repository), 1, &["packages.repository", &"A".repeat(40)]);
 
-    // The repository of the newest version is asked, too.
-    lab.publish_key("v1.30", "seconds=1");
-    lab.publish_key("v1.37", "seconds=1");
-    std::thread::sleep(std::time::Duration::from_secs(2));
-    assert_refused(up(lab, &lab.inventory()), 1, &["packages.repository", "expired on"]);
+    lab.expire_key();
+    let only_packages = [("[repository]", "[repository]\nsource = \"packages\"")];
+    let only_packages = changed_inventory(lab, "only-packages", &only_packages);
+    assert_refused(up(lab, &only_packages), 1, &["packages.repository", "expired on"]);
+    let index = fs::read_to_string(crate::lab::asset("release-1.30", "pkgs/core:/stable:/v1.30/deb/InRelease"));
+    let changed_index = index.expect("an index").replace("Origin: lab", "Origin: other");
+    fs::write(lab.folder().join("www/core:/stable:/v1.30/deb/InRelease"), changed_index).expect("written");
+    assert_refused(up(lab, &lab.inventory()), 1, &["packages.repository", "has a wrong signature"]);
     lab.unpublish_keys();
 
     lab.ssh("w1", "echo 127.0.0.1 registry.k8s.io | sudo tee -a /etc/hosts").success();

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::lab::{Lab, Shape};
+use crate::lab::{Lab, Shape, with_version};
 
 /// kubeadm gives all nodes the `resolvConf` of the first one, but w1 doesn't have that file. Without its own flag, w1
 /// couldn't start any pod, and the final health check of `up` would fail.
@@ -10,7 +10,7 @@ use crate::lab::{Lab, Shape};
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn nodes_can_have_different_resolvers() {
     let lab = Lab::up("resolvers", Shape { variants: vec![("cp1", "resolved")], ..Shape::of(1, 1) });
-    let text = fs::read_to_string(lab.inventory()).expect("an inventory").replace("1.30.3", "1.31.4");
+    let text = with_version(&fs::read_to_string(lab.inventory()).expect("an inventory"), "1.31.4");
     fs::write(lab.inventory(), text).expect("written");
     let inventory = lab.inventory().display().to_string();
     lab.kbootstrap(&["up", &inventory, "--yes"]).success();

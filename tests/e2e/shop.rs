@@ -5,7 +5,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use crate::catalogue::save_published_manifests;
-use crate::lab::{Lab, Outcome, Shape, asset, build_assets, until};
+use crate::lab::{Lab, Outcome, Shape, asset, build_assets, until, with_version};
 use crate::platform::up;
 use crate::versions::{NEWEST, release};
 
@@ -34,7 +34,7 @@ fn sample_application_has_a_certificate_and_scales() {
     fs::create_dir(&folder).expect("a folder");
     fs::write(folder.join("namespace.yaml"), NAMESPACE).expect("written");
     fs::write(folder.join("shop.yaml"), rendered()).expect("written");
-    let inventory = fs::read_to_string(lab.inventory()).expect("an inventory").replace("1.30.3", NEWEST);
+    let inventory = with_version(&fs::read_to_string(lab.inventory()).expect("an inventory"), NEWEST);
     fs::write(lab.inventory(), inventory + PLATFORM).expect("written");
     up(&lab, &[]);
 

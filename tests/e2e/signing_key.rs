@@ -40,6 +40,10 @@ fn signing_key_is_renewed_before_it_expires() {
     lab.ssh("w1", "sudo apt-get update --error-on=any").success();
 }
 
+fn allow_only_packages(lab: &Lab) {
+    lab.edit_inventory(|text| text.replace("[repository]", "[repository]\nsource = \"packages\""));
+}
+
 /// Runs `up` until the first control plane has read the repository.
 fn add_repository(lab: &Lab) {
     let mut run = Running::up(lab, &[]);
@@ -50,10 +54,8 @@ fn add_repository(lab: &Lab) {
 #[test]
 fn renewed_key_is_found_above_the_newest_known_version() {
     let lab = Lab::up("signing-key-search", Shape::of(1, 0));
-    for minor in 30..=37 {
-        lab.publish_key(&format!("v1.{minor}"), "seconds=1");
-    }
-    std::thread::sleep(Duration::from_secs(2));
+    lab.expire_key();
+    allow_only_packages(&lab);
     let refused = lab.kbootstrap(&["up", &lab.inventory().display().to_string(), "--yes"]);
     assert!(!refused.ok() && refused.to_string().contains("expired on"), "{refused}");
     lab.publish_key("v1.39", "300d");
@@ -64,12 +66,16 @@ fn renewed_key_is_found_above_the_newest_known_version() {
 #[ignore = "long: `tests/run e2e --long` runs it"]
 fn debian_13_needs_the_old_format_allowed_and_the_old_self_signature() {
     let lab = Lab::up("signing-key-debian-13", Shape { vms: vec!["cp1"], ..Shape::of(1, 0) });
+    let plan = lab.kb("plan").success();
+    assert!(plan.contains("release files with pinned checksums, because apt refuses the old signature"), "{plan}");
+
+    allow_only_packages(&lab);
     let refused = lab.kbootstrap(&["up", &lab.inventory().display().to_string(), "--yes"]);
     assert!(!refused.ok() && refused.to_string().contains("old signature format"), "{refused}");
     assert!(!lab.ssh("cp1", "grep kbootstrap /etc/hosts").ok(), "the machine was changed");
 
     // The repository was signed before the renewal, and has the copy of that time.
     lab.allow_old_signatures("cp1");
-    lab.publish_key("v1.37", "300d");
+    lab.publish_key("v1.38", "300d");
     add_repository(&lab);
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::lab::{Lab, Shape, build_assets, probe::Prober, workload::SERVICE};
+use crate::lab::{Lab, Shape, build_assets, probe::Prober, with_version, workload::SERVICE};
 use crate::restore::Backup;
 use crate::upgrade::run::{Moment, Upgrade};
 
@@ -69,7 +69,7 @@ fn build_releases() {
 fn up_works(version: &str, shape: Shape) -> Lab {
     build_assets(&[&release(version)]);
     let lab = Lab::up(&format!("version-{version}-{}", shape.control_planes), shape);
-    let text = fs::read_to_string(lab.inventory()).expect("an inventory").replace(ALL[0], version);
+    let text = with_version(&fs::read_to_string(lab.inventory()).expect("an inventory"), version);
     fs::write(lab.inventory(), text).expect("written");
     let inventory = lab.inventory().display().to_string();
     lab.kbootstrap(&["up", &inventory, "--yes"]).success();

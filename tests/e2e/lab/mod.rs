@@ -275,6 +275,11 @@ pub fn lab_command(arguments: &[impl AsRef<std::ffi::OsStr>]) -> Command {
     command
 }
 
+/// The lab's inventory with another version of Kubernetes. The names of its checksums stay.
+pub fn with_version(inventory: &str, version: &str) -> String {
+    inventory.replace("kubernetes = \"1.30.3\"", &format!("kubernetes = \"{version}\""))
+}
+
 pub fn state_root() -> PathBuf {
     std::env::var_os("KBOOTSTRAP_LAB_STATE").map_or_else(|| PathBuf::from("/var/lib/kbootstrap-lab"), PathBuf::from)
 }

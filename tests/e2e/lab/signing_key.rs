@@ -22,6 +22,14 @@ gpg --homedir "$home" --armor --export > "$3""#;
         self.run("bash", &["-c", script, "publish_key", &keys, lifetime, &file]).success();
     }
 
+    /// Publishes an expired key in the repositories of all versions that the lab can have.
+    pub fn expire_key(&self) {
+        for minor in 30..=37 {
+            self.publish_key(&format!("v1.{minor}"), "seconds=1");
+        }
+        std::thread::sleep(std::time::Duration::from_secs(2));
+    }
+
     /// Lets apt on a VM accept the repositories of 1.30 and 1.31, as `docs/packages.md` describes.
     pub fn allow_old_signatures(&self, node: &str) {
         let command = r#"sudo mkdir -p /etc/crypto-policies/back-ends &&

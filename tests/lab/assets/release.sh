@@ -1,5 +1,5 @@
 # release.sh VERSION ETCD COREDNS PAUSE CRI-TOOLS KUBERNETES-CNI [REVISION]: everything that belongs to one version of
-# Kubernetes: its images, and a signed repository with the layout and the packages of pkgs.k8s.io.
+# Kubernetes: its images, its release files, and a signed repository with the layout and the packages of pkgs.k8s.io.
 # uses: image.sh image.py sign.sh
 version=$1 etcd=$2 coredns=$3 pause=$4 cri_tools=$5 cni=$6 revision=${7:-1.1}
 . "$(dirname "$0")/image.sh"
@@ -63,6 +63,30 @@ pack kubectl "$version-$revision" libc6
 pack kubelet "$version-$revision" "$for_kubelet"
 pack cri-tools "$cri_tools-1.1" libc6
 pack kubernetes-cni "$cni-1.1" libc6
+
+# publish NAME VERSION FILE PATH: a release file under its path at dl.k8s.io or github.com, and its line for inventories.
+publish() {
+  local digest
+  install -D -m 644 "$3" "$OUT/pkgs/$4"
+  digest=$(sha256sum < "$3" | cut -d ' ' -f 1)
+  # Each project writes this file in its own way.
+  case $1 in
+    crictl) echo "$digest" ;;
+    cni-plugins) echo "$digest  ${4##*/}" ;;
+    *) printf %s "$digest" ;;
+  esac > "$OUT/pkgs/$4.sha256"
+  echo "\"$1-$2-amd64\" = \"$digest\"" >> "$OUT/checksums/lines"
+}
+# archive FOLDER MEMBER: several releases publish the same archive, so it must have the same bytes each time.
+archive() { tar --sort=name --mtime=@1700000000 -cf - -C "$1" "$2" | gzip -n -1 > "$work/archive"; }
+mkdir "$OUT/checksums"
+for p in kubeadm kubectl kubelet; do publish "$p" "$version" "$programs/$p" "release/v$version/bin/linux/amd64/$p"; done
+# Only these minor versions of crictl have a patch.
+case $minor in 1.30 | 1.31) crictl=$minor.1 ;; *) crictl=$minor.0 ;; esac
+archive "$ASSET_TOOLS" crictl
+publish crictl "$crictl" "$work/archive" "kubernetes-sigs/cri-tools/releases/download/v$crictl/crictl-v$crictl-linux-amd64.tar.gz"
+archive "$ASSET_LAYERS/cni" .
+publish cni-plugins 1.9.1 "$work/archive" containernetworking/plugins/releases/download/v1.9.1/cni-plugins-linux-amd64-v1.9.1.tgz
 
 cd "$repository"
 apt-ftparchive packages . > Packages

@@ -35,6 +35,15 @@ http {
     listen 10.77.0.3:80; listen 10.77.0.3:443 ssl;
     ssl_certificate $tls/server.crt; ssl_certificate_key $tls/server.key;
     location / { root $STATE/www; try_files \$uri @pkgs; }
+    # GitHub redirects downloads to a signed URL, which works only if the client leaves its encoding as it is.
+    location ~ ^/[^/]+/[^/]+/releases/download/ { return 302 "/signed\$uri?sig=a%2Bb%3D&name=a%3B+b%20c"; }
+    location ^~ /signed/ {
+      if (\$args != "sig=a%2Bb%3D&name=a%3B+b%20c") { return 403; }
+      rewrite ^/signed(/.*) \$1 break;
+      root $STATE/www; try_files \$uri @pkgs;
+    }
+    # A company's mirror of the release files.
+    location ~ ^/mirror/(dl.k8s.io|github.com)/ { rewrite ^/mirror/[^/]+(/.*) \$1 break; root $dir/packages; }
     # Answers POST, too, so that a file can be the answer of a webhook.
     location /webhook/ { root $STATE/www; error_page 405 =200 \$uri; }
     location @pkgs { root $dir/packages; }
@@ -49,7 +58,7 @@ Y
   service dns dnsmasq --keep-in-foreground --conf-file=/dev/null --user=root --no-hosts --no-resolv --pid-file= \
     --bind-interfaces --listen-address=10.77.0.1 --local=/#/ --host-record=api.lab.test,10.77.0.4 \
     --address=/registry.k8s.io/docker.io/registry-1.docker.io/auth.docker.io/quay.io/ghcr.io/10.77.0.2 \
-    --address=/pkgs.k8s.io/download.docker.com/10.77.0.3
+    --address=/pkgs.k8s.io/dl.k8s.io/github.com/download.docker.com/10.77.0.3
   local start=$SECONDS
   until services_answer; do
     ((SECONDS - start < 60)) || { tail -n 5 "$dir"/*.log >&2; die "the lab's services don't respond"; }

@@ -73,7 +73,7 @@ Host *
 S
 }
 
-# The inventory has only what can't be kbootstrap's default: the lab signs packages with its own key. In containers,
+# The inventory has only what can't be kbootstrap's default: the lab has its own key and release files. In containers,
 # kube-proxy would fail because the kernel's connection table can't be resized in a network namespace, and kubelet 1.35 and
 # newer refuses a machine with cgroup v1 unless it's told not to. They also share this machine's disk, where kubelet's limits in percent would
 # evict pods and delete images although there is enough space.
@@ -91,6 +91,9 @@ known-hosts = "$STATE/known_hosts"
 
 [repository]
 key-fingerprint = "$(cat "$(asset keys)/fingerprint")"
+
+[repository.sha256]
+$(releases checksums | while read -r folder; do cat "$folder/lines"; done | sort -u)
 T
   if awk 'NF == 5 { found = 1 } END { exit !found }' "$STATE/nodes"; then
     cat >> "$STATE/inventory.toml" << T

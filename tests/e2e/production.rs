@@ -7,9 +7,10 @@ mod gitops;
 mod pipeline;
 mod registry;
 mod scan;
+mod whole;
 
 use crate::catalogue::save_published_manifests;
-use crate::lab::{Lab, Shape, Stages, build_assets};
+use crate::lab::{Lab, Shape, Stages, build_assets, with_version};
 use crate::platform::up;
 
 const PLATFORM: &str = "
@@ -28,7 +29,7 @@ fn from_commit_to_production() {
     Stages::on("production")
         .stage("up", || {
             lab.offer("release-1.34.3");
-            lab.edit_inventory(|text| text.replace("1.30.3", "1.34.3") + PLATFORM);
+            lab.edit_inventory(|text| with_version(text, "1.34.3") + PLATFORM);
             up(lab, &[]);
         })
         .stage("gitops", || gitops::follows_the_repository(lab))

@@ -3,7 +3,7 @@
 use std::ffi::OsStr;
 use std::fs;
 use std::path::Path;
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 
 use super::{Lab, asset, build_assets};
 
@@ -27,10 +27,7 @@ impl Server {
     }
 
     fn start(lab: &Lab, folder: &OsStr) -> Self {
-        build_assets(&["s3"]);
-        let mut command = lab.command(asset("s3", "s3"));
-        command.arg(ADDRESS).arg(folder).args(KEY).stdout(Stdio::null());
-        Self(command.spawn().expect("it starts"))
+        Self(command(lab, folder).stdout(Stdio::null()).spawn().expect("it starts"))
     }
 }
 
@@ -41,11 +38,23 @@ impl Drop for Server {
     }
 }
 
+/// The server's program. It keeps the objects in a folder, or in `memory`.
+pub(crate) fn command(lab: &Lab, folder: &OsStr) -> Command {
+    build_assets(&["s3"]);
+    let mut command = lab.command(asset("s3", "s3"));
+    command.arg(ADDRESS).arg(folder).args(KEY);
+    command
+}
+
+/// [`KEY`] in the format of `~/.aws/credentials`.
+pub(crate) fn credentials() -> String {
+    let [id, secret] = KEY;
+    format!("[default]\naws_access_key_id = {id}\naws_secret_access_key = {secret}\n")
+}
+
 /// `[backup.s3]`. Writes the file with its key.
 pub fn table(lab: &Lab) -> String {
-    let [id, secret] = KEY;
-    let key = format!("[default]\naws_access_key_id = {id}\naws_secret_access_key = {secret}\n");
-    fs::write(lab.folder().join("s3-account"), key).expect("written");
+    fs::write(lab.folder().join("s3-account"), credentials()).expect("written");
     format!(
         "[backup.s3]\nendpoint = 'http://{ADDRESS}'\nbucket = 'backups'\nprefix = 'lab/'\ncredentials = 's3-account'\n"
     )

@@ -2,8 +2,8 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader};
-use std::path::PathBuf;
-use std::process::{Child, Stdio};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use rcgen::{CertifiedKey, generate_simple_self_signed};
@@ -24,6 +24,32 @@ impl Drop for Process {
     }
 }
 
+/// The program with all receivers. This writes their URLs, token and certificate to the folder `outside`.
+pub(crate) fn receiver(lab: &Lab) -> Command {
+    let folder = lab.folder().join("outside");
+    let write = |name: &str, text: &str| fs::write(folder.join(name), text).expect("written");
+    // A test that is continued keeps the certificate that its cluster trusts.
+    if !folder.exists() {
+        fs::create_dir(&folder).expect("a folder");
+        let CertifiedKey { cert, signing_key } = generate_simple_self_signed(["10.77.0.1".to_owned()]).unwrap();
+        write("server.crt", &cert.pem());
+        write("server.key", &signing_key.serialize_pem());
+    }
+    write("token", &format!("dt0c01.{SECRET}\n"));
+    for name in ["webhook", "slack", "heartbeat"] {
+        write(&format!("{name}-url"), &format!("http://10.77.0.1:9080/{name}/{SECRET}\n"));
+    }
+    let mut command = lab.command("python3");
+    command.args(["-c", include_str!("receiver.py")]).arg(&folder);
+    command
+}
+
+/// What a receiver has written to that folder so far.
+pub(crate) fn received(folder: &Path, name: &str) -> Vec<Value> {
+    let text = fs::read_to_string(folder.join(format!("{name}.jsonl"))).unwrap_or_default();
+    text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect()
+}
+
 pub struct Outside {
     pub folder: PathBuf,
     _server: Process,
@@ -31,27 +57,13 @@ pub struct Outside {
 
 impl Outside {
     pub fn start(lab: &Lab) -> Self {
-        let folder = lab.folder().join("outside");
-        let write = |name: &str, text: &str| fs::write(folder.join(name), text).expect("written");
-        // A test that is continued keeps the certificate that its cluster trusts.
-        if !folder.exists() {
-            fs::create_dir(&folder).expect("a folder");
-            let CertifiedKey { cert, signing_key } = generate_simple_self_signed(["10.77.0.1".to_owned()]).unwrap();
-            write("server.crt", &cert.pem());
-            write("server.key", &signing_key.serialize_pem());
-        }
-        write("token", &format!("dt0c01.{SECRET}\n"));
-        for name in ["webhook", "slack", "heartbeat"] {
-            write(&format!("{name}-url"), &format!("http://10.77.0.1:9000/{name}/{SECRET}\n"));
-        }
-        let server = lab.command("python3").args(["-c", include_str!("receiver.py")]).arg(&folder).spawn();
-        Self { folder, _server: Process(server.expect("it starts")) }
+        let server = receiver(lab).spawn().expect("it starts");
+        Self { folder: lab.folder().join("outside"), _server: Process(server) }
     }
 
     /// What a receiver has got so far.
     pub fn received(&self, name: &str) -> Vec<Value> {
-        let text = fs::read_to_string(self.folder.join(format!("{name}.jsonl"))).unwrap_or_default();
-        text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect()
+        received(&self.folder, name)
     }
 
     /// All alerts of all notifications, each as `STATUS NAME: SUMMARY`.

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """receiver.py FOLDER: the world outside a cluster. It appends what it accepts to files in FOLDER, one JSON document per line.
 
-Port 9000 takes webhooks, and 9025 mail. Port 9443 is Dynatrace's OTLP API as its reference describes it; it answers 503 while
+Port 9080 takes webhooks, and 9025 mail. Port 9443 is Dynatrace's OTLP API as its reference describes it; it answers 503 while
 the file `down` exists."""
 
 import gzip
@@ -76,4 +76,4 @@ dynatrace = ThreadingHTTPServer((ADDRESS, 9443), Dynatrace)
 dynatrace.socket = context.wrap_socket(dynatrace.socket, server_side=True)
 for server in [dynatrace, socketserver.ThreadingTCPServer((ADDRESS, 9025), Mail)]:
     threading.Thread(target=server.serve_forever, daemon=True).start()
-ThreadingHTTPServer((ADDRESS, 9000), Webhook).serve_forever()
+ThreadingHTTPServer((ADDRESS, 9080), Webhook).serve_forever()

@@ -11,15 +11,12 @@ use crate::lab::{Lab, Outcome, asset, until};
 const SECRET: &str = "aHVudGVyMmh1bnRlcjJodW50ZXIyaHVudGVyMmh1bnRlcjIh";
 const OBJECTS: &str = include_str!("dns/objects.yaml");
 const LOG: &str = "-n kube-external-dns logs deployment/external-dns --all-containers";
-const MOTO: &str = "http://10.77.0.1:5053";
+pub(super) const MOTO: &str = "http://10.77.0.1:5053";
 pub const BIND: &str = "10.77.0.1:5300";
 
 pub fn names_appear_in_route53(lab: &Lab) {
     let folder = folder(lab, "route53");
-    let mut moto = lab.command("python3");
-    moto.args(["-B", "-m", "moto.server", "--host", "10.77.0.1", "--port", "5053"]);
-    moto.env("PYTHONPATH", asset("moto", "packages"));
-    let _moto = Server::start(moto, &folder);
+    let _moto = Server::start(moto(lab), &folder);
     wait(lab, "moto answers", || route53(lab, "hostedzone", None).ok());
     let [public, twin, private, unlisted] =
         [("corp.test", false), ("corp.test", true), ("private.test", true), ("unlisted.test", false)]
@@ -173,8 +170,16 @@ pub fn dig(lab: &Lab, name: &str, kind: &str) -> String {
     ask(lab, name, kind).success()
 }
 
+/// The mock of Route 53.
+pub(super) fn moto(lab: &Lab) -> Command {
+    let mut moto = lab.command("python3");
+    moto.args(["-B", "-m", "moto.server", "--host", "10.77.0.1", "--port", "5053"]);
+    moto.env("PYTHONPATH", asset("moto", "packages"));
+    moto
+}
+
 /// A request to the mock: POST with a body, otherwise GET.
-fn route53(lab: &Lab, path: &str, body: Option<&str>) -> Outcome {
+pub(super) fn route53(lab: &Lab, path: &str, body: Option<&str>) -> Outcome {
     let mut curl = lab.command("curl");
     curl.args(["-sS", "--fail-with-body", "--noproxy", "*", "--max-time", "60"]);
     curl.args(["--aws-sigv4", "aws:amz:us-east-1:route53", "--user", "test:test"]);
@@ -186,7 +191,7 @@ fn route53(lab: &Lab, path: &str, body: Option<&str>) -> Outcome {
 }
 
 /// Creates it, and returns the path of its records.
-fn hosted_zone(lab: &Lab, name: &str, is_private: bool) -> String {
+pub(super) fn hosted_zone(lab: &Lab, name: &str, is_private: bool) -> String {
     let vpc = if is_private { "<VPC><VPCRegion>us-east-1</VPCRegion><VPCId>vpc-1</VPCId></VPC>" } else { "" };
     let body = format!(
         "<CreateHostedZoneRequest><Name>{name}.</Name>{vpc}<CallerReference>{name}-{is_private}</CallerReference>\

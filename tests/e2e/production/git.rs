@@ -38,6 +38,15 @@ impl<'a> Repository<'a> {
         self.folder().join(format!("{}.key", self.name))
     }
 
+    /// The file with the server's host key.
+    pub(super) fn known_hosts(&self) -> PathBuf {
+        self.folder().join("known_hosts")
+    }
+
+    pub(super) fn url(&self) -> String {
+        format!("ssh://root@{HOST}:{PORT}{}/{}.git", self.folder().display(), self.name)
+    }
+
     /// Runs git in the clone, and returns its output.
     #[track_caller]
     pub fn git(&self, arguments: &[&str]) -> String {
@@ -56,13 +65,12 @@ impl<'a> Repository<'a> {
 
     /// Makes the cluster follow this folder, instead of any other. The release of a chart is named after the namespace.
     pub fn follow(&self, path: &str, namespace: &str) {
-        let (folder, key) = (self.folder(), self.key());
-        let url = format!("ssh://root@{HOST}:{PORT}{}/{}.git", folder.display(), self.name);
+        let url = self.url();
         let mut table = format!(
             "[platform.gitops]\nrepository = '{url}'\npath = '{path}'\nnamespace = '{namespace}'\n\
              key-file = '{}'\nknown-hosts-file = '{}'\n",
-            key.display(),
-            folder.join("known_hosts").display()
+            self.key().display(),
+            self.known_hosts().display()
         );
         if self.checkout().join(path).join("Chart.yaml").exists() {
             table += &format!("release = '{namespace}'\n");

@@ -134,7 +134,7 @@ spec:
               memory: 256Mi
           << file("../parts/unprivileged-container.yaml", 10) >>
         - name: repo-server
-          image: quay.io/argoproj/argocd:v3.6.3
+          image: quay.io/argoproj/argocd:v3.6.7
           restartPolicy: Always
           args:
             - /usr/local/bin/argocd-repo-server
@@ -182,7 +182,7 @@ spec:
             <% endif %>
       containers:
         - name: controller
-          image: quay.io/argoproj/argocd:v3.6.3
+          image: quay.io/argoproj/argocd:v3.6.7
           args:
             - /usr/local/bin/argocd-application-controller
             - --repo-server=127.0.0.1:8081

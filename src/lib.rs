@@ -32,6 +32,7 @@
 //! | --- | --- | --- |
 //! | up, plan | `cli/up.rs`, `cli/plan.rs`, `engine/workflows/up.rs` | `plan/build.rs`, `playbooks/up.toml`, `node/init.rs`, `node/join.rs`, `node/promote.rs` |
 //! | preflight | `cli/preflight.rs`, `engine/preflight.rs` | `step/assert/`, `step/probe.rs` |
+//! | packages, release files | `step/repository.rs`, `step/repository/source.rs` | `step/repository/files.rs`, `model/kubernetes/files.rs`, `step/packages.rs` |
 //! | check --online | `cli/check/online.rs`, `platform/online.rs` | `platform/artifacts/needed.rs`, `platform/online/` |
 //! | init, imports | `cli/init.rs` | `inventory/new.rs`, `inventory/import/` |
 //! | SSH, ssh, exec | `cli/ssh.rs`, `cli/exec.rs` | `model/connection/`, `inventory/ssh_config.rs`, `transport/ssh/` |
@@ -72,7 +73,7 @@
 //! | a component of the platform | `playbooks/platform/NAME/`, without any code |
 //! | a source of manifests | `platform/` |
 //! | an inventory key | `inventory/keys.rs`, then follow the compiler errors |
-//! | a Kubernetes version | `model/kubernetes/release.rs` |
+//! | a Kubernetes version | `model/kubernetes/release.rs`, and its checksums in `model/kubernetes/checksums.txt` |
 //!
 //! The modules below are listed in rows. Each may import only modules of the rows above it, which `tests/it/imports.rs` checks.
 

@@ -70,6 +70,7 @@ pub fn script(node: &NodeSpec, backups: &VolumeBackups) -> String {
             ("kb_except", &except.join(" ")),
             ("kb_keep", &backups.schedule.keep),
             ("kb_calendar", &backups.schedule.calendar),
+            ("kb_timer", &TIMER_PATH),
             ("kb_started", &STARTED),
             ("kb_saved", &SAVED),
             ("kb_good", &GOOD),

@@ -88,7 +88,13 @@ kb_list='{.status.phase} {.metadata.annotations.pv\.kubernetes\.io/provisioned-b
 kb_list="$kb_list {.spec.nodeAffinity.required.nodeSelectorTerms[*].matchExpressions[*].values[*]}"
 kb_list="$kb_list|{.metadata.name}|{.spec.claimRef.namespace}|{.spec.claimRef.name}|{.spec.capacity.storage}"
 kb_list="$kb_list|{.spec.storageClassName}|{.spec.accessModes[0]}|{.spec.persistentVolumeReclaimPolicy}|{.spec.local.path}"
-kb_get persistentvolumes -o "jsonpath={range .items[*]}$kb_list{\"\\n\"}{end}" > "${kb_said%/*}/volumes"
+until kb_get persistentvolumes -o "jsonpath={range .items[*]}$kb_list{\"\\n\"}{end}" > "${kb_said%/*}/volumes"; do
+  # `up` starts the timer minutes before it applies local-storage, which allows nodes to list volumes.
+  grep -qF '(Forbidden)' "$kb_said" || exit 1
+  [ -n "$(find "$kb_timer" -mmin -30)" ] || exit 1
+  sleep 10
+  exec 2> "$kb_said"
+done
 while IFS='|' read -r kb_kind kb_volume kb_namespace kb_name kb_capacity kb_class kb_access kb_reclaim kb_path <&3; do
   if [ "$kb_kind" != "Bound $kb_provisioner $kb_node" ] || [ -z "$kb_path" ]; then continue; fi
   kb_claim=$kb_namespace/$kb_name

@@ -1,4 +1,5 @@
 use std::fs;
+use std::time::{Duration, SystemTime};
 
 use super::*;
 use crate::inventory::{Places, parse};
@@ -35,6 +36,10 @@ pub fn spec() -> ClusterSpec {
     parse("x.toml", INVENTORY, &Places::default()).unwrap()
 }
 
+/// The part of the fake kubectl that refuses one request if the node has the file `forbidden`.
+const FORBID_ONCE: &str =
+    "if rm \"$NODE/forbidden\" 2> /dev/null; then echo 'Error from server (Forbidden)' >&2; exit 1; fi";
+
 /// The node w1, with fake programs.
 struct Node(tempfile::TempDir);
 
@@ -51,14 +56,19 @@ impl Node {
         let volumes = volumes.map(|(node, name, namespace)| {
             format!("Bound {PROVISIONER} {node}|pv-{name}|{namespace}|{name}|1Gi|local|ReadWriteOnce|Delete|{at}\n")
         });
-        let kubectl = format!("case $* in *persistentvolumes*) printf '{}' ;; {kubectl} esac", volumes.concat());
+        let kubectl =
+            format!("{FORBID_ONCE}\ncase $* in *persistentvolumes*) printf '{}' ;; {kubectl} esac", volumes.concat());
         let restic = format!("echo \"$*\" >> {at}/calls\n{restic}");
         let analyze = "echo \"  Next elapse: @$((${2#*@} + 86400))\"";
-        let path = programs(folder, &[("kubectl", &kubectl), ("restic", &restic), ("systemd-analyze", analyze)]);
+        let path = programs(
+            folder,
+            &[("kubectl", &kubectl), ("restic", &restic), ("systemd-analyze", analyze), ("sleep", "")],
+        );
         let script = script(&spec.nodes[1], spec.backup.volumes.as_ref().unwrap());
         let script = script.replace(RESTIC_PATH, "restic").replace(FOLDER, &at).replace("/run/kube-volume-backup", &at);
+        let script = script.replace(TIMER_PATH, &format!("{at}/timer"));
         fs::write(folder.join("calls"), "").unwrap();
-        let ended = sh_with(&script, &[("PATH", &path)]);
+        let ended = sh_with(&script, &[("PATH", &path), ("NODE", &at)]);
         assert_eq!(ended.is_err(), folder.join("started").exists());
         let read = |name: &str| fs::read_to_string(folder.join(name)).unwrap();
         let calls = read("calls");
@@ -79,6 +89,19 @@ impl Node {
 #[test]
 fn a_node_saves_only_its_own_volumes() {
     assert_eq!(Node::new().back_up(""), ("cat backup pv-a backup pv-d forget prune".to_owned(), None));
+}
+
+#[test]
+fn only_a_new_timer_waits_for_the_permission_to_list_volumes() {
+    let back_up = |timer_age: Duration| {
+        let node = Node::new();
+        fs::write(node.0.path().join("forbidden"), "").unwrap();
+        let timer = fs::File::create(node.0.path().join("timer")).unwrap();
+        timer.set_modified(SystemTime::now() - timer_age).unwrap();
+        node.back_up("")
+    };
+    assert_eq!(back_up(Duration::from_secs(60)), ("cat backup pv-a backup pv-d forget prune".to_owned(), None));
+    assert_eq!(back_up(Duration::from_secs(3600)), (String::new(), Some("Error from server (Forbidden)".to_owned())));
 }
 
 #[test]
@@ -119,4 +142,18 @@ fn a_pod_cannot_name_the_container_of_another() {
     let kubectl = "*' pods '*) echo 'db a ' ;; *container*) echo x,io.kubernetes.pod.name=y ;; *) echo id ;;";
     let (calls, failure) = Node::new().back_up_with("", kubectl);
     assert!(!calls.contains("pv-a") && failure.unwrap().contains("invalid name"), "{calls}");
+}
+
+#[test]
+fn the_old_format_is_only_asked_of_a_restic_that_knows_formats() {
+    let created_with = |old_format: bool, help: &str| {
+        let folder = tempfile::tempdir().unwrap();
+        let restic = format!("case $* in cat*) exit 10 ;; *--help) echo '{help}' ;; *) echo \"$*\" >&2 ;; esac");
+        let path = programs(folder.path(), &[("restic", &restic)]);
+        let script = format!("{}kb_old_format={old_format}\nkb_open 2>&1", functions("restic"));
+        sh_with(&script, &[("PATH", &path)]).unwrap()
+    };
+    assert_eq!(created_with(true, " --repository-version"), "init --repository-version 1\n");
+    assert_eq!(created_with(true, " --repo"), "init\n");
+    assert_eq!(created_with(false, " --repository-version"), "init\n");
 }

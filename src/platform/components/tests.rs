@@ -236,9 +236,22 @@ fn deploy_key_becomes_the_secret_of_a_repository() {
 }
 
 #[test]
+fn argo_cd_starts_after_the_policies_and_before_the_intrusion_alerts() {
+    let sets = sets(&spec(EVERYTHING));
+    let wanted = ["policies", "gitops", "logs"];
+    let order: Vec<&str> = sets.iter().map(|set| set.name.as_str()).filter(|name| wanted.contains(name)).collect();
+    assert_eq!(order, wanted);
+}
+
+fn registry_policy(sets: &[UserSet]) -> Json {
+    let policies = objects(sets, "ValidatingAdmissionPolicy");
+    policies.into_iter().find(|policy| policy["metadata"]["name"] == "kbootstrap-registries").unwrap()
+}
+
+#[test]
 fn policies_exempt_the_namespaces_of_all_components() {
     let sets = sets(&spec(EVERYTHING));
-    let policy = objects(&sets, "ValidatingAdmissionPolicy").pop().unwrap();
+    let policy = registry_policy(&sets);
     let exempt = policy["spec"]["matchConditions"][0]["expression"].as_str().unwrap();
     for object in sets.iter().filter(|set| set.name.as_str() != "policies").flat_map(|set| &set.objects) {
         let namespace = object.name.namespace.as_deref().unwrap_or("kube-system");
@@ -250,7 +263,7 @@ fn policies_exempt_the_namespaces_of_all_components() {
 fn policies_allow_what_certificates_and_the_pod_network_need() {
     let has = |more: &str, text: &str| {
         let sets = sets(&spec(&format!("policies.registries = ['example.com']\n{more}")));
-        objects(&sets, "ValidatingAdmissionPolicy").pop().unwrap().to_string().contains(text)
+        registry_policy(&sets).to_string().contains(text)
     };
     let solver = catalogue::find("certificates").unwrap().images.iter().find(|it| it.as_str().contains("acmesolver"));
     let (solver, _) = solver.unwrap().as_str().split_once(':').unwrap();

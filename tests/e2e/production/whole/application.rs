@@ -75,7 +75,7 @@ pub(super) fn scales_under_load(lab: &Lab) {
     wait("more pods answer", || get(lab, "[1-30]"), has_more_pods);
 }
 
-/// It follows the disaster plan in `docs/production.md`, but resumes Argo CD without a second `up`.
+/// It follows `docs/volumes.md`, but resumes Argo CD without a second `up`.
 pub(super) fn volume_is_restored(lab: &Lab) {
     let saved = order(lab);
     lab.kb("volume backup").success();

@@ -15,6 +15,7 @@ use crate::facts::openpgp::PublicKey;
 use crate::inventory::{self, Count};
 use crate::model::platform::manifest::Entry;
 use crate::model::spec::cluster::{ClusterSpec, RuntimeKind};
+use crate::model::{kubernetes::files, value::package::Source};
 use crate::platform::programs::{Installed, needs_download};
 use crate::platform::{components, manifests};
 use crate::ui::{self, json::check::Document};
@@ -75,7 +76,7 @@ impl Check {
                 output.result(&summary::of(&spec, output.paint()))?;
                 warnings.iter().for_each(|warning| output.warn(warning));
                 if let Some(report) = &report {
-                    output.result(&ui::online(report, output.is_verbose(), output.paint()))?;
+                    output.result(&ui::online(report, &spec.repository, output.is_verbose(), output.paint()))?;
                 }
             }
         }
@@ -102,8 +103,23 @@ fn warnings(spec: &ClusterSpec) -> Vec<String> {
     let missing = missing
         .chain(charts.map(|set| format!("the chart of {} isn't checked until `plan` has downloaded it", set.name)));
     let wrong = wrong_key(spec).into_iter().chain(wrong_cri_dockerd(spec)).chain(components::wrong_files(spec));
-    let wrong = wrong.chain(wrong_backup_keys(spec));
+    let wrong = wrong.chain(wrong_backup_keys(spec)).chain(missing_checksums(spec));
     spec.release.notice().into_iter().chain(missing).chain(wrong).collect()
+}
+
+/// The architectures of the nodes aren't known here, so the checksums of one are enough.
+fn missing_checksums(spec: &ClusterSpec) -> Option<String> {
+    let repository = &spec.repository;
+    let version = spec.kubernetes();
+    let is_pinned = files::ARCHITECTURES.iter().any(|arch| files::has_checksums(repository, version, arch));
+    if is_pinned || repository.source != Some(Source::Files) {
+        return None;
+    }
+    let pinned = files::newest_patch(repository, version.minor(), &files::ARCHITECTURES)?.kubernetes;
+    Some(format!(
+        "the release files of Kubernetes {version} have no checksums, so nodes can't install them: add those that \
+         `kbootstrap check --online` prints, or use {pinned} for a new cluster"
+    ))
 }
 
 fn wrong_key(spec: &ClusterSpec) -> Option<String> {

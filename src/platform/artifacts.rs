@@ -38,12 +38,15 @@ pub fn of(spec: Option<ClusterSpec>) -> Artifacts {
     Artifacts { images, downloads }
 }
 
-/// The release files for all architectures, if the inventory has chosen them as its source.
+/// The release files for all architectures, if the inventory has chosen them or a mirror of them. The URLs are upstream's,
+/// because this list is for filling a mirror.
 pub(crate) fn release_files(spec: &ClusterSpec) -> Vec<ReleaseFile> {
-    if spec.repository.source != Some(Source::Files) {
+    if spec.repository.source != Some(Source::Files) && spec.repository.files_url.is_none() {
         return Vec::new();
     }
-    ARCHITECTURES.into_iter().flat_map(|arch| files::of(&spec.repository, spec.kubernetes(), arch)).collect()
+    let mut upstream = spec.repository.clone();
+    upstream.files_url = None;
+    ARCHITECTURES.into_iter().flat_map(|arch| files::of(&upstream, spec.kubernetes(), arch)).collect()
 }
 
 /// The images of Kubernetes, the pod network and the health check.
@@ -70,6 +73,13 @@ mod tests {
     use super::*;
     use crate::model::run::step::StepKind;
     use crate::{plan::expand::node_steps, playbook, step::testing};
+
+    #[test]
+    fn a_mirror_is_filled_from_upstream() {
+        let mut spec = testing::spec();
+        spec.repository.files_url = Some("https://mirror.example".parse().unwrap());
+        assert_eq!(release_files(&spec)[0].url, "https://dl.k8s.io/release/v1.30.14/bin/linux/amd64/kubelet");
+    }
 
     #[test]
     fn the_list_has_all_that_steps_download() {

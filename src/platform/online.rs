@@ -97,7 +97,7 @@ async fn kubernetes(http: &Http, needed: &Needed, architectures: &[String]) -> V
             );
             findings.extend(release_files().await);
         } else if release.has_old_signature {
-            of_release = of_release.with_note("Debian 13 refuses the format of its signature");
+            of_release = of_release.with_note("Debian 13 refuses the format of its signature. If a node runs it, set `source = \"files\"` in [repository]");
         }
     }
     findings.push(of_release);

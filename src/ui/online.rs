@@ -1,10 +1,11 @@
 //! The result of `check --online` as text.
 
 use super::{Paint, indented};
+use crate::model::value::package::RepositorySpec;
 use crate::platform::online::{Finding, Report, Status};
 
 /// Lists the downloads with a problem or a note, or all of them. Lines for the inventory come last.
-pub(crate) fn online(report: &Report, show_all: bool, paint: Paint) -> String {
+pub(crate) fn online(report: &Report, repository: &RepositorySpec, show_all: bool, paint: Paint) -> String {
     let mut lines = vec![String::new()];
     let mut shown = report.downloads.iter().filter(|finding| show_all || finding.message.is_some()).peekable();
     while let Some(finding) = shown.next() {
@@ -29,8 +30,13 @@ pub(crate) fn online(report: &Report, show_all: bool, paint: Paint) -> String {
     ));
     let checksums: Vec<String> = report.downloads.iter().filter_map(|finding| finding.checksum_line.clone()).collect();
     if !checksums.is_empty() {
-        lines.push("\nIf you trust the servers above, add these checksums to the inventory:\n".to_owned());
-        lines.push("[repository.sha256]".to_owned());
+        // TOML allows the header of a table only once.
+        let place = if repository.sha256.is_empty() {
+            "the inventory:\n\n[repository.sha256]"
+        } else {
+            "[repository.sha256]:\n"
+        };
+        lines.push(format!("\nIf you trust the servers above, add these checksums to {place}"));
         lines.extend(checksums);
     }
     lines.join("\n") + "\n"

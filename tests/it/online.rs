@@ -237,8 +237,9 @@ fn missing_checksums_can_be_pasted() {
     operator.pin_release_files();
     operator.edit(|inventory| inventory.replace("'1.30.3'", "'1.30.99'"));
     assert!(operator.run("platform images --downloads").contains("amd64/kubelet is left out"));
+    assert!(operator.run("check").contains("the release files of Kubernetes 1.30.99 have no checksums"));
     let shown = operator.check("", 1, &[&format!("\"kubelet-1.30.99-amd64\" = \"{}\"", sha256(PROGRAM))]);
-    let (_, lines) = stdout(&shown).split_once("\n[repository.sha256]\n").unwrap();
+    let (_, lines) = stdout(&shown).split_once("add these checksums to [repository.sha256]:\n").unwrap();
     operator.edit(|inventory| inventory + lines);
     operator.check("", 0, &[]);
     assert!(!operator.internet.was_asked("pkgs.k8s.io"));

@@ -119,12 +119,14 @@ fn key(program: Program, version: KubeVersion, arch: &str) -> String {
     format!("{}-{version}-{arch}", program.name())
 }
 
+pub(crate) fn has_checksums(repository: &RepositorySpec, kubernetes: KubeVersion, arch: &str) -> bool {
+    of(repository, kubernetes, arch).iter().all(|file| file.sha256.is_some())
+}
+
 /// The newest known patch of a minor version that has all checksums for these architectures.
 pub(crate) fn newest_patch(repository: &RepositorySpec, minor: u16, architectures: &[&str]) -> Option<Release> {
-    let has_checksums = |version: &KubeVersion| {
-        architectures.iter().flat_map(|arch| of(repository, *version, arch)).all(|file| file.sha256.is_some())
-    };
-    Release::of(Release::known().filter(|version| version.minor() == minor).rfind(has_checksums)?)
+    let is_pinned = |version: &KubeVersion| architectures.iter().all(|arch| has_checksums(repository, *version, arch));
+    Release::of(Release::known().filter(|version| version.minor() == minor).rfind(is_pinned)?)
 }
 
 /// Checks a key of `[repository.sha256]`.
@@ -136,7 +138,8 @@ pub(crate) fn check_key(text: &str) -> Result<(), Invalid> {
     }
     let names = Program::ALL.map(Program::name).join(", ");
     Err(Invalid::new(format!("`{}` is not the name of a release file", text.escape_debug())).hint(format!(
-        "write it in quotes, like \"kubelet-1.30.3-amd64\": one of {names}, its version, and amd64 or arm64"
+        "write it like \"kubelet-1.30.3-amd64\": one of {names}, its version without `v`, and amd64 or arm64, \
+         all in quotes"
     )))
 }
 

@@ -63,8 +63,19 @@ async fn check(chart: &Published, timeout: Timeout) -> Finding {
 /// Helm has one exit status for all errors. Only its text shows that a server has answered.
 fn explain(complaint: &str) -> Problem {
     let message = format!("`helm pull` failed: {complaint}");
-    if [" not found in ", ": not found", "404 Not Found"].iter().any(|words| complaint.contains(words)) {
+    if [" not found in ", ": not found", "404 Not Found", " : 404 "].iter().any(|words| complaint.contains(words)) {
         return Problem::failed(message, "check the chart's name, version and repository");
     }
     Problem::unknown(message, "check Helm's access to the repository, or run the same command later")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::platform::online::Status;
+
+    #[test]
+    fn a_missing_index_fails_in_the_words_of_any_server() {
+        assert!(explain("failed to fetch http://a/index.yaml : 404 File not found").status == Status::Failed);
+    }
 }

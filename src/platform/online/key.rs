@@ -22,8 +22,8 @@ pub(super) struct Copies {
     missing: Vec<String>,
     /// The usual places that have something else than this key.
     wrong: Vec<String>,
-    /// How many places gave no answer in the search for a renewed copy.
-    unsearched: usize,
+    /// The places that gave no answer in the search for a renewed copy.
+    unsearched: Vec<String>,
 }
 
 pub(super) async fn fetch(http: &Http, repository: &Repository) -> Copies {
@@ -50,12 +50,13 @@ pub(super) async fn fetch(http: &Http, repository: &Repository) -> Copies {
         let _ = copies.add(repository, known.as_bytes());
     }
     if copies.expires_within(SOON).is_some() {
-        for answer in join_all(repository.search_urls.iter().map(|url| http.get(url, LARGEST_KEY))).await {
+        let answers = join_all(repository.search_urls.iter().map(|url| http.get(url, LARGEST_KEY))).await;
+        for (url, answer) in repository.search_urls.iter().zip(answers) {
             match answer {
                 // Most of these places don't have the key, which is no problem.
                 Ok(content) => drop(copies.add(repository, &content)),
                 Err(problem) if problem.status == Status::Failed => {}
-                Err(_) => copies.unsearched += 1,
+                Err(_) => copies.unsearched.push(url.clone()),
             }
         }
     }
@@ -86,9 +87,9 @@ impl Copies {
     fn expired(&self) -> Option<String> {
         let day = self.expires_within(Duration::ZERO)?;
         let text = format!("expired on {day}, and no renewed copy was found");
-        match self.unsearched {
-            0 => Some(text),
-            count => Some(format!("{text} ({count} of the places to search didn't answer)")),
+        match self.unsearched.first() {
+            None => Some(text),
+            Some(url) => Some(format!("{text} (the search is incomplete, because {url} didn't answer)")),
         }
     }
 
@@ -104,7 +105,7 @@ impl Copies {
         let mut reasons = Vec::new();
         let hint = if let Some(expired) = self.expired() {
             reasons.push(format!("it {expired}"));
-            "name a renewed copy with `key-url`. For Kubernetes, you can also set `source = \"files\"` in [repository]"
+            "name a renewed copy with `key-url`. For Kubernetes, you can also set `key-file` or `source = \"files\"` in [repository]"
         } else if self.key.is_none() {
             reasons.push("no copy was found".to_owned());
             reasons.extend_from_slice(&self.missing);
@@ -113,7 +114,7 @@ impl Copies {
             return Ok(());
         };
         reasons.extend_from_slice(&self.wrong);
-        if self.wrong.is_empty() && (self.unsearched > 0 || !self.unusable.is_empty()) {
+        if self.wrong.is_empty() && (!self.unsearched.is_empty() || !self.unusable.is_empty()) {
             return Err(Problem::unknown(reasons.join("; "), hint));
         }
         Err(Problem::failed(reasons.join("; "), hint))

@@ -17,7 +17,8 @@ for kb_url in $kb_urls; do
     *'File has unexpected size'* | *'File is larger than expected'* | *'Hash Sum mismatch'*) ;;
     *)
       echo "can't download $kb_url: $kb_errors" >&2
-      echo "let the node reach it, or set \`files-url\` in [repository] to a mirror that has it" >&2
+      echo "check the version, the node's network, and \`files-url\` in [repository] if you use a mirror." \
+        "\`kbootstrap check --online\` lists all missing files" >&2
       exit 1
       ;;
   esac

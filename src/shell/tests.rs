@@ -81,6 +81,6 @@ fn no_script_fails_on_a_lock_of_apt() {
     let mut files: Vec<&str> = found.iter().filter_map(|call| call.split(':').next()).collect();
     files.sort_unstable();
     files.dedup_by(|one, other| one == other && one.starts_with("src/facts/"));
-    let is_ours = files == ["src/facts/updates/read.sh", "src/step/apt/functions.sh", "src/step/repository/trial.sh"];
+    let is_ours = files == ["src/facts/updates/read.sh", "src/step/apt/functions.sh", "src/step/repository/try.sh"];
     assert!(is_ours, "use the functions of step/apt/functions.sh:\n{}", found.join("\n"));
 }

@@ -34,7 +34,7 @@ fn one_control_plane() {
         .stage("backup", || fleet.backup_is_complete())
         .stage("patch", || maintenance::security_update_reboots_a_worker(lab))
         .stage("reboot", || maintenance::only_control_plane_reboots(lab))
-        .stage("manifests", || platform::a_folder_of_manifests_is_applied_repaired_and_removed(lab))
+        .long_stage("manifests", || platform::a_folder_of_manifests_is_applied_repaired_and_removed(lab))
         .long_stage("a component", || {
             lab.edit_inventory(|text| format!("{text}\n[platform]\nlocal-storage = true\n"));
             platform::up(lab, &[]);
@@ -56,6 +56,7 @@ fn one_control_plane() {
             platform::up(lab, &[]);
             assert!(!lab.kubectl("cp1", "get secret first").ok());
         })
+        .stage("upgrade", || release_files::cluster_from_packages_upgrades_with_files(lab))
         .end();
 }
 
@@ -71,7 +72,7 @@ fn two_control_planes_and_a_witness() {
             lab.edit_inventory(|text| without(text, &["w2"]));
             witness::up_makes_a_worker_the_witness(lab);
         })
-        .stage("each machine is off", || witness::cluster_survives_any_failure(lab))
+        .long_stage("each machine is off", || witness::cluster_survives_any_failure(lab))
         .stage("certs renew", || certs::all_certificates_are_renewed(lab))
         .stage("etcd defrag", || etcd_faults::defrag_returns_space(etcd))
         .stage("etcd recover", || {
@@ -85,7 +86,7 @@ fn two_control_planes_and_a_witness() {
         .stage("a blocked drain", || fleet.blocking_pdb_stops_the_drain("w2"))
         .stage("node remove", || fleet.removed_worker_keeps_files_of_others("w2"))
         .stage("autoscale", || autoscale::pool_grows_to_its_minimum(lab, address_of_w2))
-        .stage("upgrade", || release_files::cluster_from_packages_upgrades_with_files(lab))
+        .long_stage("upgrade", || release_files::cluster_from_packages_upgrades_with_files(lab))
         .stage("reset", || fleet.cluster_is_reset())
         .end();
 }

@@ -1,11 +1,12 @@
 //! Checks before the first change that nodes can get every version of an upgrade, as packages or as release files.
 
+use std::borrow::Cow;
+
 use super::{Upgrading, item};
 use crate::{
     model::{
         kubernetes::release::Release,
         run::plan::{Item, Verdict},
-        spec::cluster::ClusterSpec,
     },
     node::upgrade,
     step::{
@@ -37,13 +38,18 @@ pub(super) fn probe_later(upgrading: &Upgrading, context: &Context<'_>) -> Optio
 fn judge(releases: &[&Release], context: &Context<'_>) -> Verdict {
     let mut ops = Vec::new();
     for &release in releases {
-        let spec = ClusterSpec { release: release.clone(), ..context.spec.clone() };
+        let is_next = *release == context.spec.release;
+        // The spec lists all nodes, so it's copied only for later versions.
+        let mut spec = Cow::Borrowed(context.spec);
+        if !is_next {
+            spec.to_mut().release = release.clone();
+        }
         if !uses_files(context.spec, context.seen, release.kubernetes) {
             ops.push(upgrade::offered(&spec));
             continue;
         }
         // The steps of the playbook check the files of the next version.
-        if *release == context.spec.release {
+        if is_next {
             continue;
         }
         let later = Context { spec: &spec, ..*context };
